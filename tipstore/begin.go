@@ -12,7 +12,7 @@ func (s *Store) Begin(next uint64) {
 			s.ring.nextSeq-1))
 	}
 	if s.ring.live > 0 {
-		s.ring.skip(next, s.retired)
+		s.ring.skip(next)
 	}
 	s.ring.nextSeq = next
 	s.ring.tail.store(next, s.ring.head)

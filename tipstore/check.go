@@ -1,6 +1,7 @@
 package tipstore
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/cantus-bus/cantus/internal/record"
@@ -10,15 +11,19 @@ import (
 // Check walks all data structures and returns the first inconsistency. It takes time proportional
 // to the ring and is for tests and the build tag invariants. Only the writer may call it.
 func (s *Store) Check() error {
-	want, err := s.checkRing()
-	if err != nil || !s.index {
+	records, err := s.checkRing()
+	if err != nil || !s.indexed {
 		return err
 	}
-	used, err := s.checkLists(want)
-	if err != nil {
+	c := indexCheck{x: &s.index, records: records}
+	if err := c.group(&s.index.root, false); err != nil {
 		return err
 	}
-	return s.lists.pool.check(used)
+	if len(records) > 0 || c.groups != len(s.index.groups) {
+		return fmt.Errorf("%d records are in no list; the tree has %d of %d groups", len(records),
+			c.groups, len(s.index.groups))
+	}
+	return s.index.pool.check(c.used)
 }
 
 func (s *Store) mustCheck() {
@@ -27,9 +32,9 @@ func (s *Store) mustCheck() {
 	}
 }
 
-// checkRing walks the records and returns the units of each partition.
-func (s *Store) checkRing() (map[topic.PartitionID][]uint64, error) {
-	units := map[topic.PartitionID][]uint64{}
+// checkRing walks the records and returns the topic at each unit.
+func (s *Store) checkRing() (map[uint64]topic.ID, error) {
+	units := make(map[uint64]topic.ID, s.ring.records())
 	seq, _ := s.ring.tail.load()
 	for number := s.ring.first; s.ring.live > 0 && number <= s.ring.last; number++ {
 		c := s.ring.find(number)
@@ -46,8 +51,7 @@ func (s *Store) checkRing() (map[topic.PartitionID][]uint64, error) {
 				return nil, fmt.Errorf("chunk %d, offset %d: seq %d, want %d", number, off,
 					rec.Seq(), seq)
 			}
-			p := s.table.Partition(topic.ID(rec.Topic()))
-			units[p] = append(units[p], unitOf(number<<s.ring.shift+uint64(off)))
+			units[unitOf(number<<s.ring.shift+uint64(off))] = topic.ID(rec.Topic())
 			off += record.Scan(rec)
 		}
 	}
@@ -57,67 +61,78 @@ func (s *Store) checkRing() (map[topic.PartitionID][]uint64, error) {
 	return units, nil
 }
 
-// checkLists compares each posting list with the units found in the ring. A list may have more
-// entries below the tail. checkLists returns the number of blocks in use by class.
-func (s *Store) checkLists(want map[topic.PartitionID][]uint64) (used [classes]int, err error) {
-	_, tailPos := s.ring.tail.load()
-	for p := range topic.PartitionID(s.table.Partitions()) {
-		l := s.lists.get(p)
-		if l == nil || l.head.Load() == 0 {
-			if len(want[p]) > 0 {
-				return used, fmt.Errorf("partition %d: no list for %d records", p, len(want[p]))
-			}
-			continue
-		}
-		units, err := s.lists.checkList(p, l, &used)
-		if err != nil {
-			return used, err
-		}
-		for len(units) > 0 && units[0] < unitOf(tailPos) {
-			units = units[1:]
-		}
-		if fmt.Sprint(units) != fmt.Sprint(want[p]) {
-			return used, fmt.Errorf("partition %d: list %v, records %v", p, units, want[p])
-		}
-	}
-	return used, nil
+// indexCheck compares the index with the ring.
+type indexCheck struct {
+	x       *index
+	records map[uint64]topic.ID // those that were not found in a list yet
+	way     []*group            // from below the root to the current group
+	groups  int
+	used    [classes]int // blocks
 }
 
-// checkList walks the blocks of a list, counts them in used and returns the list's units.
-func (x *lists) checkList(
-	p topic.PartitionID, l *list, used *[classes]int,
-) (units []uint64, err error) {
-	closed := 0
-	for r := ref(l.head.Load()); ; r = x.pool.ptr(r).loadNext() {
-		b := x.pool.ptr(r)
-		if owner := *b.owner(); owner != uint32(p) {
-			return nil, fmt.Errorf("partition %d: block %d belongs to partition %d", p, r, owner)
-		}
-		used[x.pool.cells[cellOf(r)].class]++
-		base, _ := b.loadBase()
-		n := l.count
-		isLast := r == ref(l.tail.Load())
-		if !isLast {
-			n = blockCount(b)
-			closed += int(n)
-		}
-		for i := range n {
-			unit := base + uint64(b.loadEntry(i))
-			if len(units) > 0 && unit <= units[len(units)-1] {
-				return nil, fmt.Errorf("partition %d: block %d, entry %d: unit %d does not ascend",
-					p, r, i, unit)
+// group checks a group and all below it. ended says that it is part of an ended division.
+func (c *indexCheck) group(g *group, ended bool) error {
+	c.groups++
+	if divided := g.open() != nil; g.shut != (ended || divided) || ended && divided {
+		return fmt.Errorf("group of node %d: shut %v, ended %v, divided %v", g.node, g.shut, ended,
+			divided)
+	}
+	if err := errors.Join(c.blocks(&g.list), c.entries(g)); err != nil {
+		return fmt.Errorf("group of node %d: %w", g.node, err)
+	}
+	for d := g.parts.Load(); d != nil; d = d.older.Load() {
+		for part := range d.all() {
+			c.way = append(c.way, part)
+			if err := c.group(part, d.ended); err != nil {
+				return err
 			}
-			units = append(units, unit)
-		}
-		if isLast {
-			break
+			c.way = c.way[:len(c.way)-1]
 		}
 	}
-	if closed != int(l.closed.Load()) {
-		return nil, fmt.Errorf("partition %d: %d entries in closed blocks, the list says %d", p,
-			closed, l.closed.Load())
+	return nil
+}
+
+// blocks checks the links and counts of a list.
+func (c *indexCheck) blocks(l *list) error {
+	p, before, entries := &c.x.pool, ref(0), 0
+	for r := ref(l.head); r != 0; before, r = r, p.ptr(r).loadNext() {
+		if prev := ref(*p.ptr(r).prev()); prev != before {
+			return fmt.Errorf("block %d follows block %d, but names %d", r, before, prev)
+		}
+		c.used[p.cells[cellOf(r)].class]++
+		entries += int(l.entriesIn(p, r))
 	}
-	return units, nil
+	if before != ref(l.tail) || entries != l.entries() {
+		return fmt.Errorf("%d entries up to block %d, the list says %d up to %d", entries, before,
+			l.entries(), l.tail)
+	}
+	return nil
+}
+
+// entries checks that the records in the list belong there. It may have more below the tail.
+func (c *indexCheck) entries(g *group) error {
+	_, tail := c.x.ring.tail.load()
+	var buf pathBuffer
+	before := g.first.Load()
+	for unit := range g.units(&c.x.pool) {
+		if unit <= before || unit > g.last {
+			return fmt.Errorf("unit %d follows %d in a list up to %d", unit, before, g.last)
+		}
+		if before = unit; unit < unitOf(tail) {
+			continue
+		}
+		id, ok := c.records[unit]
+		delete(c.records, unit)
+		p := buf.pathTo(c.x.table, id)
+		ok = ok && p.has(c.x.table, topic.ID(g.top.Load()))
+		for _, step := range c.way {
+			ok = ok && step.in.slotOf(c.x.table, p) == step.slot
+		}
+		if !ok {
+			return fmt.Errorf("unit %d (topic %d) does not belong in the list", unit, id)
+		}
+	}
+	return nil
 }
 
 // check compares the pool's data with the number of blocks that the posting lists use.

@@ -34,8 +34,6 @@ type chunk struct {
 	marks  []mark
 	marked atomic.Uint32
 
-	touched []uint32 // partitions that have records in this chunk, each once; only for the writer
-
 	beforeRenumber func() // tests set it; called just before the number changes
 }
 

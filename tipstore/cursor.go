@@ -69,7 +69,8 @@ type Cursor struct {
 	scanned  uint64
 	reported uint64 // Scanned of the last read
 
-	merge merge
+	merge  *merge // the current round; nil if there is none
+	scanTo uint64 // a linear scan was chosen for the records up to this seq
 }
 
 // NewCursor returns a cursor that starts with the first match at or after seq next. The cursor
@@ -83,7 +84,20 @@ func (s *Store) NewCursor(m *topic.Matcher, next uint64) *Cursor {
 func (c *Cursor) Position() uint64 { return c.reported }
 
 // Close frees the cursor's memory. Its Views stay valid.
-func (c *Cursor) Close() { c.merge = merge{} }
+func (c *Cursor) Close() { c.endMerge() }
+
+// nearRecords is how many records a cursor passes in the time that it takes to find a seq.
+const nearRecords = 64
+
+// Skip moves the cursor forward to seq. The caller must know that there is no match in between.
+func (c *Cursor) Skip(seq uint64) {
+	if seq > c.scanned {
+		c.endMerge()
+		c.scanned = seq
+		c.placed = c.placed && seq < c.posSeq+nearRecords
+	}
+	c.reported = max(c.reported, seq)
+}
 
 // Read fills v with the next matches. It releases what v held before and reuses its slices.
 //
@@ -96,6 +110,9 @@ func (c *Cursor) Read(v *View, l Limit) error {
 	r := read{c: c, v: v, l: l, scan: l.Scan}
 	r.fenceSeq, r.fencePos = c.s.fence.load()
 	err := r.run()
+	if r.filtered > 0 {
+		c.s.filtered.Add(r.filtered)
+	}
 	if err != nil {
 		v.Release()
 		c.s.gone.Add(1)
@@ -117,7 +134,8 @@ type read struct {
 	scan     int // bytes of the ring that may still be looked at
 	fenceSeq uint64
 	fencePos uint64
-	full     bool // a limit is reached
+	filtered uint64 // records of merged lists that did not match
+	full     bool   // a limit is reached
 }
 
 func (r *read) run() error {
@@ -134,7 +152,7 @@ func (r *read) run() error {
 			}
 			return err
 		}
-		if r.c.merge.active || r.beginMerge() {
+		if r.c.merge != nil || r.beginMerge() {
 			r.merge()
 		} else {
 			r.linear()
@@ -162,6 +180,7 @@ func (c *Cursor) place(fencePos uint64) error {
 		}
 		if c.placed {
 			if c.pos < tailPos {
+				c.endMerge()
 				c.pos, c.posSeq = tailPos, tailSeq
 			}
 			return nil

@@ -10,6 +10,9 @@ import "unsafe"
 // every record.
 func storeEntry(p *uint32, v uint32) { *p = v }
 
+// storeUnit is storeEntry for a whole unit.
+func storeUnit(p *uint64, v uint64) { *p = v }
+
 // clearEntries zeroes the entries of a block. The processor does not move these stores before the
 // one that changes the generation in free.
 func clearEntries(b blockPtr, n uint32) {

@@ -8,6 +8,9 @@ import "sync/atomic"
 // of the fence.
 func storeEntry(p *uint32, v uint32) { atomic.StoreUint32(p, v) }
 
+// storeUnit is storeEntry for a whole unit.
+func storeUnit(p *uint64, v uint64) { atomic.StoreUint64(p, v) }
+
 // clearEntries zeroes the entries of a block. A reader with an old reference may be loading them.
 // It must see the new generation, which free stored before, no later than any of these zeroes, so
 // the stores must stay in order.

@@ -68,7 +68,7 @@ func (s *Store) SetSealed(seq uint64) { s.ring.floor.sealed = seq }
 
 // makeRoom retires chunks until there is room for another one. Where the floor holds messages, it
 // lets the ring grow beyond its size.
-func (r *ring) makeRoom(retired func(*chunk)) {
+func (r *ring) makeRoom() {
 	for r.live >= r.size {
 		last := r.lastOfOldest()
 		if r.floor.archived.Load() < last && r.live < r.size+r.overflow {
@@ -78,7 +78,7 @@ func (r *ring) makeRoom(retired func(*chunk)) {
 			break
 		}
 		r.moveTail()
-		r.retireOldest(retired)
+		r.retireOldest()
 	}
 	if slots := *r.slots.Load(); r.live+1 >= len(slots) {
 		r.growSlots(slots)

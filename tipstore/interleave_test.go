@@ -28,7 +28,8 @@ func (w *writer) appendChunks(chunks int, pick func(i int) string) {
 // ones.
 func TestWriterAppendsDuringRound(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		w := newWriter(t, Options{ChunkBytes: minChunkBytes, SizeBytes: 6 * minChunkBytes})
+		w := newWriter(t, Options{ChunkBytes: minChunkBytes, SizeBytes: 6 * minChunkBytes,
+			lists: tinyLists})
 		w.store.MergeAlways(true)
 		pick := func(int) string { return rapid.SampledFrom(someTopics).Draw(rt, "topic") }
 		w.appendChunks(rapid.IntRange(1, 7).Draw(rt, "before"), pick)
@@ -84,7 +85,7 @@ func TestWriterRetiresBatch(t *testing.T) {
 	if c.place(r.fencePos) != nil || !r.beginMerge() {
 		t.Fatal("the round did not start")
 	}
-	c.merge.fill(&w.store.lists)
+	c.merge.fill(&w.store.index.pool)
 	if err := c.place(r.fencePos); err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +93,7 @@ func TestWriterRetiresBatch(t *testing.T) {
 	if c.merge.n == 0 || r.loadSizes() {
 		t.Fatalf("loaded %d records of a retired chunk", c.merge.n)
 	}
-	c.merge.active = false
+	c.endMerge()
 	var gone *GoneError
 	if err := c.Read(reader.view, Limit{}); !errors.As(err, &gone) {
 		t.Fatalf("read: %v", err)
@@ -112,9 +113,8 @@ func TestBlockFilledBeforeNextBlock(t *testing.T) {
 		w.publish()
 	}
 	add(5)
-	p := w.table.Partition(w.model[0].id)
-	src := source{part: p}
-	first, ok := src.seek(&w.store.lists, 1)
+	src := source{list: &w.store.index.root.list}
+	first, ok := src.seek(&w.store.index.pool, 1)
 	if !ok || first != 1 {
 		t.Fatalf("first unit %d, %v", first, ok)
 	}
@@ -123,11 +123,11 @@ func TestBlockFilledBeforeNextBlock(t *testing.T) {
 	if src.block.loadNext() == 0 {
 		t.Fatal("the writer did not start another block")
 	}
-	if moved, valid := src.nextBlock(&w.store.lists); !moved || !valid || src.next != 5 {
+	if moved, valid := src.nextBlock(&w.store.index.pool); !moved || !valid || src.next != 5 {
 		t.Fatalf("nextBlock: moved %v, valid %v, next %d", moved, valid, src.next)
 	}
 	for seq := 6; seq <= 10; seq++ {
-		unit, ok := src.seek(&w.store.lists, unitOf(uint64(32*(seq-1))))
+		unit, ok := src.seek(&w.store.index.pool, unitOf(uint64(32*(seq-1))))
 		if want := unitOf(uint64(32 * (seq - 1))); !ok || unit != want {
 			t.Fatalf("seq %d: unit %d %v, want %d", seq, unit, ok, want)
 		}
@@ -136,14 +136,14 @@ func TestBlockFilledBeforeNextBlock(t *testing.T) {
 
 // TestBlockClosesBeforeDeltaOverflows appends units whose distance does not fit into a delta.
 func TestBlockClosesBeforeDeltaOverflows(t *testing.T) {
-	var x lists
+	var x pool
+	var l list
 	x.open(true)
-	c := newChunk(make([]byte, minChunkBytes))
 	units := []uint64{1, 2, 1 << 31, 1<<32 - 1, 1 << 32, 1<<33 + 1, 1<<40 + 7, 1<<40 + 8}
-	for i, unit := range units {
-		x.add(0, unit, c, uint32(i))
+	for _, unit := range units {
+		l.add(&x, unit)
 	}
-	src, want := source{}, uint64(1)
+	src, want := source{list: &l}, uint64(1)
 	for i, unit := range units {
 		got, ok := src.seek(&x, want)
 		if !ok || got != unit {
@@ -155,42 +155,36 @@ func TestBlockClosesBeforeDeltaOverflows(t *testing.T) {
 		t.Fatalf("found unit %d after the last one", got)
 	}
 	for i := range units {
-		x.drop(0, units[i]+1)
+		l.drop(&x, units[i]+1)
 		if i+1 < len(units) {
-			if got, ok := (&source{}).seek(&x, units[i]+1); !ok || got != units[i+1] {
+			if got, ok := (&source{list: &l}).seek(&x, units[i]+1); !ok || got != units[i+1] {
 				t.Fatalf("after dropping %d entries: unit %d %v, want %d", i+1, got, ok, units[i+1])
 			}
 		}
 	}
-	if l := x.get(0); l.head.Load() != 0 || l.closed.Load() != 0 ||
-		x.pool.spare.Load() != x.pool.total.Load() {
-		t.Fatalf("blocks remain: head %d, %d of %d cells free", l.head.Load(), x.pool.spare.Load(),
-			x.pool.total.Load())
+	if l.head != 0 || l.entries() != 0 || x.spare.Load() != x.total.Load() {
+		t.Fatalf("blocks remain: head %d, %d of %d cells free", l.head, x.spare.Load(),
+			x.total.Load())
 	}
 }
 
-// TestCleaningFinishesInTime checks that the postings of a retired chunk are dropped before the
-// next chunk retires. Otherwise the writer would have to stop for them.
-func TestCleaningFinishesInTime(t *testing.T) {
-	skipLong(t)
-	w := newWriter(t, Options{ChunkBytes: 1 << 20, SizeBytes: 4 << 20})
-	// A run of a whole chunk would leave no time for cleaning, so append a tenth of it at a time.
-	run := benchRun(w, 32_000, 32_000, 8)
-	const piece = 3200
-	seq, k, retired := uint64(1), &w.store.cleaner, 0
-	for i := range 100 {
-		last, late := w.store.ring.last, len(k.todo)-k.next
-		w.store.Append(run[i%10*piece*32:][:piece*32], piece, nil, seq, 1)
-		seq += piece
-		if w.store.ring.last != last && len(k.todo) > 0 {
-			retired++
-			if late > piece*2 {
-				t.Fatalf("append %d: %d partitions of %d were left to clean", i, late, len(k.todo))
-			}
-		}
+// TestBlockFreedDuringWalkBack gives a block to another list after a source has loaded the
+// reference to it.
+func TestBlockFreedDuringWalkBack(t *testing.T) {
+	var p pool
+	var l, other list
+	p.open(true)
+	for unit := range uint64(12) {
+		l.add(&p, unit+1)
 	}
-	if retired == 0 {
-		t.Fatal("no chunk was retired")
+	link := p.ptr(ref(l.tail)).prev()
+	r := ref(*link)
+	l.drop(&p, 9)
+	if other.add(&p, 13); ref(other.head) != r {
+		t.Fatal("the block was not reused")
+	}
+	if src := (source{list: &l}); src.enterBy(&p, r, link) {
+		t.Error("the source entered a block of another list")
 	}
 }
 
@@ -206,7 +200,7 @@ func TestGapFreesEverything(t *testing.T) {
 	id, _ := w.intern("p0/x")
 	run := benchRun(w, 1, 1, 8)
 	w.store.Append(run, 1, []topic.ID{id}, 10_000, 2)
-	w.store.cleaner.run(w.store, len(w.store.cleaner.todo))
+	w.sweepAll()
 	if err := w.store.Check(); err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,7 @@ func TestPoolReusesBlocks(t *testing.T) {
 			w.store.Publish()
 			seq += 1000
 		}
-		w.store.cleaner.run(w.store, len(w.store.cleaner.todo))
+		w.sweepAll()
 		if err := w.store.Check(); err != nil {
 			t.Fatal(err)
 		}
@@ -70,7 +70,7 @@ func TestPoolReusesBlocks(t *testing.T) {
 }
 
 // TestIndexBytes limits the memory of the index: at most 8 bytes per message of 32 bytes, and at
-// most 100 bytes for a partition with one message.
+// most 25 bytes for a partition with one message.
 func TestIndexBytes(t *testing.T) {
 	skipLong(t)
 	w := newWriter(t, Options{ChunkBytes: 1 << 20, SizeBytes: 32 << 20})
@@ -95,7 +95,7 @@ func TestIndexBytes(t *testing.T) {
 		}
 	}
 	w.publish()
-	if perPartition := float64(w.store.Stats().IndexBytes) / partitions; perPartition > 100 {
+	if perPartition := float64(w.store.Stats().IndexBytes) / partitions; perPartition > 25 {
 		t.Errorf("%.1f bytes of index per partition with one message", perPartition)
 	} else {
 		t.Logf("%.1f bytes of index per partition with one message", perPartition)

@@ -11,7 +11,7 @@ import (
 func (r *read) linear() {
 	c := r.c
 	c.s.linearReads.Add(1)
-	shift := c.s.ring.shift
+	shift, from, count := c.s.ring.shift, c.posSeq, r.v.Count
 	for c.pos < r.fencePos && !r.full && r.scan > 0 {
 		number := c.pos >> shift
 		chunk := r.v.pin(number)
@@ -31,6 +31,9 @@ func (r *read) linear() {
 		r.scan -= end - off
 		c.pos += uint64(end - off)
 		c.scanned = max(c.scanned, c.posSeq-1)
+	}
+	if n := c.posSeq - from; n >= nearRecords && uint64(r.v.Count-count)*denseShare >= n {
+		c.scanTo = max(c.scanTo, c.scanned+1)
 	}
 }
 

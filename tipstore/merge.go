@@ -1,6 +1,8 @@
 package tipstore
 
 import (
+	"sync"
+
 	"github.com/cantus-bus/cantus/internal/bugs"
 	"github.com/cantus-bus/cantus/internal/record"
 	"github.com/cantus-bus/cantus/internal/topic"
@@ -17,22 +19,19 @@ const (
 	skipCost = 64
 )
 
-// merge is a cursor's n-way merge of posting lists. It works in rounds. A round takes the current
-// fence, finds the lists with postings below it, and merges them until they are drained, in as many
-// reads as that takes. So a list without new postings is looked at only once per round.
+// merge is one round of an n-way merge of posting lists. A round takes the current fence, finds the
+// lists with matches below it, and merges them until they are drained, in as many reads as that
+// takes. Between rounds a cursor knows nothing about lists, so the index may change as it likes.
 //
-// Invariant: while active, the queue and batch[next:n] together lead to all records in the sources'
-// lists from the cursor's position to the end of the round.
+// Invariant: the queue and batch[next:n] together lead to all records in the sources' lists from
+// the cursor's position to the end of the round.
 type merge struct {
-	active  bool
 	endUnit uint64 // end of the round: the fence as unit, position and last seq
 	endPos  uint64
 	endSeq  uint64
 
-	sources  []source
-	known    int // partitions of the table that were looked at
-	newParts []topic.PartitionID
-	share    share
+	sources []source
+	taken   map[*group]bool // see choice.take
 
 	queue   losertree.Tree
 	next, n int
@@ -52,21 +51,23 @@ func key(unit uint64, partial bool) uint64 {
 // beginMerge starts a round if a merge is cheaper than a linear scan, and reports whether it did.
 func (r *read) beginMerge() bool {
 	c := r.c
-	if !c.s.index || c.m.Everything() {
+	if !c.s.indexed || c.m.Everything() || c.scanned < c.scanTo && !c.s.alwaysMerge {
 		return false
 	}
-	c.addPartitions()
-	if !c.s.alwaysMerge && !r.mergeIsCheaper() {
+	m := merges.Get().(*merge)
+	c.merge = m
+	if !r.chooseLists(m) {
+		c.endMerge()
+		c.scanTo = r.fenceSeq
 		return false
 	}
-	m := &c.merge
-	m.active, m.next, m.n = true, 0, 0
+	m.next, m.n = 0, 0
 	m.endUnit, m.endPos, m.endSeq = unitOf(r.fencePos), r.fencePos, r.fenceSeq
 	from := unitOf(c.pos)
 	m.queue.Reset(len(m.sources), key(from, false), key(m.endUnit, false))
 	for i := range m.sources {
 		src := &m.sources[i]
-		if unit, ok := src.seek(&c.s.lists, from); ok && unit < m.endUnit {
+		if unit, ok := src.seek(&c.s.index.pool, from); ok && unit < m.endUnit {
 			m.queue.Add(key(unit, src.partial), uint32(i))
 		}
 	}
@@ -74,46 +75,45 @@ func (r *read) beginMerge() bool {
 	return true
 }
 
-// addPartitions adds sources for the partitions that are new. The fence was loaded before, so the
-// partitions of all records below it are known here.
-func (c *Cursor) addPartitions() {
-	m := &c.merge
-	if c.s.table.Partitions() == m.known {
+// merges holds the memory of rounds that have ended.
+var merges = sync.Pool{New: func() any { return &merge{taken: map[*group]bool{}} }}
+
+// endMerge ends the cursor's round, if it has one.
+func (c *Cursor) endMerge() {
+	m := c.merge
+	if m == nil {
 		return
 	}
-	m.newParts, m.known = c.m.Partitions(m.newParts[:0], m.known)
-	for _, p := range m.newParts {
-		m.sources = append(m.sources, source{part: p, partial: c.m.Coverage(p) == topic.CoverSome})
-	}
-	if len(m.newParts) > 0 {
-		m.share.stale()
-	}
+	clear(m.sources)
+	clear(m.taken)
+	c.merge, m.sources = nil, m.sources[:0]
+	merges.Put(m)
 }
 
 // merge continues the round until it is drained or a limit is reached.
 func (r *read) merge() {
-	c, m := r.c, &r.c.merge
+	c, m := r.c, r.c.merge
 	c.s.indexReads.Add(1)
 	for !r.full && r.scan > 0 {
 		if m.next < m.n {
 			if !r.deliver() {
-				m.active = false
+				c.endMerge()
 				return
 			}
 			continue
 		}
 		drained := m.queue.Empty()
-		m.fill(&c.s.lists)
+		m.fill(&c.s.index.pool)
 		// If the tail is still at or below the cursor, no block with a record above the cursor has
 		// been freed yet. So the batch is right, and nothing is missing from it.
-		if c.place(r.fencePos) != nil || !r.loadSizes() {
-			m.active, m.n = false, 0
+		if _, tail := c.s.ring.tail.load(); tail > c.pos || !r.loadSizes() {
+			c.endMerge()
 			return
 		}
 		if drained {
-			m.active = false
 			c.pos, c.posSeq = m.endPos, m.endSeq+1
 			c.scanned = max(c.scanned, m.endSeq)
+			c.endMerge()
 			return
 		}
 	}
@@ -122,7 +122,7 @@ func (r *read) merge() {
 // fill takes the next batch of keys from the queue. A list that wins twice in a row is likely to
 // win again. So fill asks the queue how far that list leads and takes its keys up to there without
 // replaying the tournament.
-func (m *merge) fill(x *lists) {
+func (m *merge) fill(p *pool) {
 	m.next, m.n = 0, 0
 	last, lead := ^uint32(0), uint64(0)
 	for m.n < mergeBatch && !m.queue.Empty() {
@@ -135,7 +135,7 @@ func (m *merge) fill(x *lists) {
 			last, lead = i, 0
 		}
 		for {
-			next, ok := m.advance(x, i, key)
+			next, ok := m.advance(p, i, key)
 			if !ok {
 				m.queue.Pop()
 				break
@@ -154,15 +154,15 @@ func (m *merge) fill(x *lists) {
 // advance moves source i past key and returns its next key below the end of the round. If the
 // writer has freed the list's block, the source may return any unit. advance accepts only ascending
 // ones, because the queue relies on that.
-func (m *merge) advance(x *lists, i uint32, key uint64) (next uint64, ok bool) {
-	unit, ok := m.sources[i].advance(x, key>>1)
+func (m *merge) advance(p *pool, i uint32, key uint64) (next uint64, ok bool) {
+	unit, ok := m.sources[i].advance(p, key>>1)
 	return unit<<1 | key&1, ok && unit > key>>1 && unit < m.endUnit
 }
 
 // loadSizes loads the sizes of all records in the batch, one directly after the other, so that the
 // cache misses overlap. It returns false if a chunk has left the ring.
 func (r *read) loadSizes() bool {
-	m, shift := &r.c.merge, r.c.s.ring.shift
+	m, shift := r.c.merge, r.c.s.ring.shift
 	var mem []byte
 	number := ^uint64(0)
 	for i, key := range m.batch[:m.n] {
@@ -183,7 +183,7 @@ func (r *read) loadSizes() bool {
 // deliver adds records of the batch to the view until the batch is used up or a limit is reached.
 // It returns false if a chunk has left the ring.
 func (r *read) deliver() bool {
-	c, m, v := r.c, &r.c.merge, r.v
+	c, m, v := r.c, r.c.merge, r.v
 	shift, last := c.s.ring.shift, min(r.fenceSeq, r.l.UpTo)
 	var chunk *chunk
 	number := ^uint64(0)
@@ -204,6 +204,7 @@ func (r *read) deliver() bool {
 			return true
 		}
 		if key&1 != 0 && !c.m.Match(topic.ID(rec.Topic())) {
+			r.filtered++
 			if r.scan -= skipCost; r.scan <= 0 {
 				m.next++
 				c.moveBehind(pos, size, seq)
@@ -224,5 +225,5 @@ func (r *read) deliver() bool {
 
 // moveBehind moves the cursor behind a record.
 func (c *Cursor) moveBehind(pos uint64, size int, seq uint64) {
-	c.pos, c.posSeq, c.scanned = pos+uint64(size), seq+1, seq
+	c.pos, c.posSeq, c.scanned = pos+uint64(size), seq+1, max(c.scanned, seq)
 }

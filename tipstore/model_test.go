@@ -262,8 +262,10 @@ func TestAgainstModel(t *testing.T) {
 		t.Run(fmt.Sprintf("indexOff=%v", indexOff), func(t *testing.T) {
 			rapid.Check(t, func(rt *rapid.T) {
 				spares := rapid.IntRange(0, 3).Draw(rt, "spares")
-				m := &machine{writer: newWriter(t,
-					Options{ChunkBytes: minChunkBytes, IndexOff: indexOff, SpareChunks: spares})}
+				m := &machine{writer: newWriter(t, Options{
+					ChunkBytes: minChunkBytes, IndexOff: indexOff, SpareChunks: spares,
+					lists: rapid.SampledFrom([]listSizes{tinyLists, {}}).Draw(rt, "lists"),
+				})}
 				m.first = rapid.SampledFrom([]uint64{1, 1000}).Draw(rt, "first")
 				m.floor = drawFloor(rt, m.writer)
 				rt.Repeat(rapid.StateMachineActions(m))
@@ -350,6 +352,17 @@ func (m *machine) CatchUp(rt *rapid.T) {
 				rt.Fatalf("no progress at %d below the fence %d", from, m.lastVisible())
 			}
 		}
+	}
+}
+
+// Skip moves readers forward, at most to their next match.
+func (m *machine) Skip(rt *rapid.T) {
+	for _, r := range m.readers {
+		for n := rapid.IntRange(0, 200).Draw(rt, "skip"); n > 0 && r.next >= m.first &&
+			r.next <= m.lastVisible() && !r.filters.Match(m.model[r.next-m.first].topic); n-- {
+			r.next++
+		}
+		r.cursor.Skip(r.next - 1)
 	}
 }
 

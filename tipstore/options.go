@@ -40,6 +40,8 @@ type Options struct {
 	OverflowChunks int
 
 	heap bool // take memory from the Go heap instead of mmap, so that the race detector sees it
+
+	lists listSizes // tests set it; zero means defaultListSizes
 }
 
 // normalize fills in defaults and rounds sizes. It returns the size of the ring in chunks.

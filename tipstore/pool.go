@@ -5,16 +5,16 @@ import (
 	"unsafe"
 )
 
-// A block holds the positions of some of a partition's records:
+// A block holds the positions of some records of a posting list:
 //
 //	 0 u64 base   bits 0-61: unit of the first record, minus 1; bits 62-63: class
 //	 8 u32 next   reference to the list's next block, or 0
-//	12 u32 owner  partition
+//	12 u32 prev   reference to the block before it, or 0
 //	16 u32 delta  for each record its unit minus base, ascending; 0 means not written yet
 //	   ...
 //
 // A block of the largest class takes a whole cell of the pool. Smaller blocks share a cell, so that
-// a partition with one message costs 48 bytes and not 4 KiB. A reference counts units of 16 bytes:
+// a list with one message costs 48 bytes and not 4 KiB. A reference counts units of 16 bytes:
 // its upper 16 bits are the slab, its lower 16 bits the place in the slab.
 //
 //	slab:  64 units of generations (a u32 for each cell), then cells of 257 units
@@ -57,9 +57,9 @@ type ref uint32
 // the load.
 type blockPtr struct{ p unsafe.Pointer }
 
-func (b blockPtr) base() *uint64  { return (*uint64)(b.p) }
-func (b blockPtr) next() *uint32  { return (*uint32)(unsafe.Add(b.p, 8)) }
-func (b blockPtr) owner() *uint32 { return (*uint32)(unsafe.Add(b.p, 12)) }
+func (b blockPtr) base() *uint64 { return (*uint64)(b.p) }
+func (b blockPtr) next() *uint32 { return (*uint32)(unsafe.Add(b.p, 8)) }
+func (b blockPtr) prev() *uint32 { return (*uint32)(unsafe.Add(b.p, 12)) }
 
 func (b blockPtr) entry(i uint32) *uint32 {
 	return (*uint32)(unsafe.Add(b.p, unitBytes+uintptr(i)*4))
@@ -161,12 +161,12 @@ func (p *pool) putCell(n uint32) {
 }
 
 // alloc returns an empty block that is not linked yet.
-func (p *pool) alloc(class int, base uint64, owner uint32) (ref, blockPtr) {
+func (p *pool) alloc(class int, base uint64, prev ref) (ref, blockPtr) {
 	r := p.allocRef(class)
 	b := p.ptr(r)
 	atomic.StoreUint64(b.base(), base|uint64(class)<<classShift)
 	atomic.StoreUint32(b.next(), 0)
-	atomic.StoreUint32(b.owner(), owner)
+	atomic.StoreUint32(b.prev(), uint32(prev))
 	clearEntries(b, classEntries[class])
 	return r, b
 }

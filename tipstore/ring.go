@@ -103,26 +103,26 @@ func (r *ring) unpin(c *chunk) {
 
 // reserve makes room for n bytes in one chunk and returns the chunk and the offset in it. If the
 // ring is full, it retires the oldest chunk.
-func (r *ring) reserve(n int, seq uint64, time int64, retired func(*chunk)) (*chunk, uint32) {
+func (r *ring) reserve(n int, seq uint64, time int64) (*chunk, uint32) {
 	if n > r.chunkBytes() {
 		panic(fmt.Sprintf("tipstore: append: a run of %d bytes does not fit into a chunk of %d; raise tip.chunk",
 			n, r.chunkBytes()))
 	}
 	if r.nextSeq != 0 && seq != r.nextSeq {
-		r.skip(seq, retired)
+		r.skip(seq)
 	}
 	if r.newest != nil {
 		if end := r.newest.end.Load(); int(end)+n <= r.chunkBytes() {
 			return r.newest, end
 		}
 	}
-	r.advance(seq, time, retired)
+	r.advance(seq, time)
 	return r.newest, 0
 }
 
 // skip drops all records because the stream continues at a later seq. No reader may cross the gap
 // without noticing it.
-func (r *ring) skip(seq uint64, retired func(*chunk)) {
+func (r *ring) skip(seq uint64) {
 	if seq < r.nextSeq {
 		panic(fmt.Sprintf("tipstore: append: seq %d is not above the last seq, %d", seq,
 			r.nextSeq-1))
@@ -130,19 +130,19 @@ func (r *ring) skip(seq uint64, retired func(*chunk)) {
 	r.head = (r.last + 1) << r.shift
 	r.tail.store(seq, r.head)
 	for r.live > 0 {
-		r.retireOldest(retired)
+		r.retireOldest()
 	}
 	r.newest = nil
 }
 
 // advance starts the next chunk.
-func (r *ring) advance(seq uint64, time int64, retired func(*chunk)) {
+func (r *ring) advance(seq uint64, time int64) {
 	number := uint64(0)
 	if r.mapped.Load() > 0 {
 		number = r.last + 1
 	}
-	r.makeRoom(retired)
-	c := r.takeChunk(retired)
+	r.makeRoom()
+	c := r.takeChunk()
 	if r.live == 0 {
 		r.first = number
 		r.tail.store(seq, number<<r.shift)
@@ -162,10 +162,9 @@ func (r *ring) moveTail() {
 }
 
 // retireOldest takes the oldest chunk out of the stream. The tail must have passed it.
-func (r *ring) retireOldest(retired func(*chunk)) {
+func (r *ring) retireOldest() {
 	c := r.find(r.first)
 	c.renumber(r.first, noChunk)
-	retired(c)
 	r.first++
 	r.live--
 	if c.pinned() {
@@ -178,7 +177,7 @@ func (r *ring) retireOldest(retired func(*chunk)) {
 // takeChunk returns a chunk without number and pins: a free one, a parked one that is no longer
 // pinned, or new memory. If the system has no memory left, it retires the oldest chunks, waiting
 // until they are archived.
-func (r *ring) takeChunk(retired func(*chunk)) *chunk {
+func (r *ring) takeChunk() *chunk {
 	r.unpark()
 	for len(r.free) == 0 {
 		mem, err := r.mem.take(r.chunkBytes())
@@ -190,7 +189,7 @@ func (r *ring) takeChunk(retired func(*chunk)) *chunk {
 			panic(err)
 		}
 		r.moveTail()
-		r.retireOldest(retired)
+		r.retireOldest()
 	}
 	c := r.free[len(r.free)-1]
 	r.free = r.free[:len(r.free)-1]

@@ -1,10 +1,6 @@
 package tipstore
 
-import (
-	"sync/atomic"
-
-	"github.com/cantus-bus/cantus/internal/topic"
-)
+import "sync/atomic"
 
 // source walks one posting list for one reader, without locks, while the writer changes the list.
 // Four rules make that safe:
@@ -34,8 +30,8 @@ type source struct {
 	next    uint32   // index of the current entry
 	room    uint32   // number of entries that fit into the block
 	base    uint64
-	part    topic.PartitionID
-	partial bool // the matcher accepts only some topics of the partition
+	list    *list
+	partial bool // the list may hold records that do not match
 }
 
 // valid reports whether the block was not freed since the source entered it.
@@ -50,12 +46,12 @@ func (s *source) enter(p *pool, r ref) {
 
 // seek moves the source to the first unit at or above want and returns it. ok is false if there is
 // none yet.
-func (s *source) seek(x *lists, want uint64) (unit uint64, ok bool) {
+func (s *source) seek(p *pool, want uint64) (unit uint64, ok bool) {
 	for {
-		if s.block.p == nil && !s.start(x, want) {
+		if s.block.p == nil && !s.start(p, want) {
 			return 0, false
 		}
-		unit, ok, valid := s.skip(x, want)
+		unit, ok, valid := s.skip(p, want)
 		if valid {
 			return unit, ok
 		}
@@ -63,43 +59,51 @@ func (s *source) seek(x *lists, want uint64) (unit uint64, ok bool) {
 	}
 }
 
-// start places the source in the list: in the newest block if it starts below want, otherwise in
-// the oldest one. It returns false if the list is empty.
-func (s *source) start(x *lists, want uint64) bool {
-	l := x.get(s.part)
-	if l == nil {
-		return false
+// start places the source in the last block that begins below want, or else in the oldest one. It
+// walks back from the newest block, so it passes only blocks that are wanted. It returns false if
+// the list is empty.
+func (s *source) start(p *pool, want uint64) bool {
+	end := &s.list.tail
+	if s.list.first.Load() >= want-1 {
+		end = &s.list.head
 	}
 	for {
-		if s.enterEnd(&x.pool, &l.tail) && s.base < want {
-			return true
-		}
-		if s.block.p == nil {
+		r := ref(atomic.LoadUint32(end))
+		if r == 0 {
+			s.block.p = nil
 			return false
 		}
-		if s.enterEnd(&x.pool, &l.head) {
+		if s.enterBy(p, r, end) && s.walkBack(p, want) {
 			return true
-		}
-		if s.block.p == nil {
-			return false
 		}
 	}
 }
 
-// enterEnd enters the block at one end of the list. It returns false if the end moved in the
-// meantime, or if the list is empty; then block is nil.
-//
-// It loads the base after it has seen the block at the end of the list, and before it finds the
-// generation unchanged. So the block belonged to the list from the one to the other, even if it had
-// been freed and reused before.
-func (s *source) enterEnd(p *pool, end *atomic.Uint32) bool {
-	r := ref(end.Load())
-	if r == 0 {
-		s.block.p = nil
-		return false
+// walkBack moves back to a block that begins below want or is the oldest. It returns false if a
+// block was freed in the meantime.
+func (s *source) walkBack(p *pool, want uint64) bool {
+	for s.base >= want {
+		later := *s
+		r := ref(atomic.LoadUint32(later.block.prev()))
+		if valid := later.valid(); !valid || r == 0 {
+			return valid
+		}
+		if !s.enterBy(p, r, later.block.prev()) || !later.valid() {
+			return false
+		}
 	}
+	return true
+}
+
+// enterBy enters block r, which was loaded from link: an end of the list, or prev of the next
+// block. It returns false if link has changed. The writer changes it before it frees the block.
+//
+// It loads the base after it has seen the block in link, and before it finds the generation
+// unchanged. So the block belonged to the list from the one to the other, even if it had been freed
+// and reused before.
+func (s *source) enterBy(p *pool, r ref, link *uint32) bool {
 	s.enter(p, r)
-	if ref(end.Load()) != r {
+	if ref(atomic.LoadUint32(link)) != r {
 		return false
 	}
 	s.base, s.room = s.block.loadBase()
@@ -108,13 +112,13 @@ func (s *source) enterEnd(p *pool, end *atomic.Uint32) bool {
 
 // skip moves forward to the first entry at or above want. valid is false if the block was freed in
 // the meantime.
-func (s *source) skip(x *lists, want uint64) (unit uint64, ok, valid bool) {
+func (s *source) skip(p *pool, want uint64) (unit uint64, ok, valid bool) {
 	for {
 		unit, ok = s.skipInBlock(want)
 		if ok {
 			return unit, true, s.valid()
 		}
-		if moved, valid := s.nextBlock(x); !moved || !valid {
+		if moved, valid := s.nextBlock(p); !moved || !valid {
 			return 0, false, valid
 		}
 	}
@@ -154,7 +158,7 @@ func (s *source) peek() (unit uint64, ok bool) {
 }
 
 // nextBlock moves to the next block if there is one and this block is exhausted.
-func (s *source) nextBlock(x *lists) (moved, valid bool) {
+func (s *source) nextBlock(p *pool) (moved, valid bool) {
 	next := s.block.loadNext()
 	if !s.valid() {
 		return false, false
@@ -167,7 +171,7 @@ func (s *source) nextBlock(x *lists) (moved, valid bool) {
 		return true, true
 	}
 	gen, seen := s.gen, s.seen
-	s.enter(&x.pool, next)
+	s.enter(p, next)
 	s.base, s.room = s.block.loadBase()
 	// Blocks are freed in list order. If this block has not been freed yet, the next one had not
 	// been freed either when its generation was loaded.
@@ -177,10 +181,10 @@ func (s *source) nextBlock(x *lists) (moved, valid bool) {
 // advance moves past the current entry, which is unit, and returns the next one, if there is any.
 // The caller must check afterwards that the tail has not passed unit. Until then the result may be
 // wrong, but using it is safe.
-func (s *source) advance(x *lists, unit uint64) (next uint64, ok bool) {
+func (s *source) advance(p *pool, unit uint64) (next uint64, ok bool) {
 	s.next++
 	if next, ok = s.peek(); ok {
 		return next, true
 	}
-	return s.seek(x, unit+1)
+	return s.seek(p, unit+1)
 }

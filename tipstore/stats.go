@@ -15,9 +15,11 @@ type Stats struct {
 	HeldChunks         int       // spare chunks that hold messages which are not archived yet
 	Blocks, FreeBlocks int       // cells in the index's pool, and how many of them are free
 	IndexBytes         int64     // memory of the index
+	Lists              int       // posting lists
 	Watches            int       // open watches
 
 	IndexReads, LinearReads uint64 // passes that merged posting lists, and that scanned the ring
+	Filtered                uint64 // records of shared lists that merges loaded in vain
 	Wakes                   uint64 // calls of a watch's wake function
 	Fallen                  uint64 // reads that returned a GoneError
 	Copied                  uint64 // reads that copied because too many chunks were pinned
@@ -33,7 +35,7 @@ func (s *Store) Stats() Stats {
 	_, tailPos := r.tail.load()
 	_, fencePos := s.fence.load()
 	mapped, chunk := r.mapped.Load(), int64(r.chunkBytes())
-	x := &s.lists
+	x := &s.index
 	st := Stats{
 		FirstSeq: first, LastSeq: last,
 
@@ -46,11 +48,13 @@ func (s *Store) Stats() Stats {
 		HeldChunks:   max(0, int(fencePos>>r.shift-tailPos>>r.shift)+1-r.size),
 		Blocks:       int(x.pool.total.Load()),
 		FreeBlocks:   int(x.pool.spare.Load()),
-		IndexBytes:   x.bytes(),
+		IndexBytes:   x.pool.bytes() + x.memory.Load(),
+		Lists:        int(x.lists.Load()),
 		Watches:      int(s.watches.count.Load()),
 
 		IndexReads:  s.indexReads.Load(),
 		LinearReads: s.linearReads.Load(),
+		Filtered:    s.filtered.Load(),
 		Wakes:       s.watches.wakes.Load(),
 		Fallen:      s.gone.Load(),
 		Copied:      s.copied.Load(),
@@ -65,10 +69,4 @@ func (s *Store) Stats() Stats {
 		r.unpin(c)
 	}
 	return st
-}
-
-// bytes returns the memory of the index: the pool, the lists, and the partitions that chunks note
-// for the cleaner.
-func (x *lists) bytes() int64 {
-	return x.pool.bytes() + int64(len(*x.pages.Load()))*listsPerPage*32 + x.touched.Load()
 }

@@ -1,6 +1,7 @@
 package tipstore
 
 import (
+	"cmp"
 	"errors"
 	"sync/atomic"
 
@@ -13,10 +14,10 @@ import (
 // use between Open and Close, unless they say otherwise. They never wait for the writer and never
 // make it wait, except that Append may wait for SetFloor.
 type Store struct {
-	table *topic.Table
-	ring  ring
-	lists lists
-	index bool
+	table   *topic.Table
+	ring    ring
+	index   index
+	indexed bool
 
 	// alwaysMerge makes cursors merge without comparing costs, for benchmarks and tests. It must
 	// not change while a cursor reads.
@@ -26,10 +27,9 @@ type Store struct {
 	// position, and their postings, were written before the fence was stored.
 	fence pair
 
-	cleaner cleaner
 	watches watches
 
-	indexReads, linearReads, gone, copied atomic.Uint64
+	indexReads, linearReads, filtered, gone, copied atomic.Uint64
 }
 
 // Open returns an empty tip for the topics of t. It takes memory as the stream grows.
@@ -38,16 +38,16 @@ func Open(o Options, t *topic.Table) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{table: t, index: !o.IndexOff}
+	s := &Store{table: t, indexed: !o.IndexOff}
 	s.ring.open(chunks, o)
-	s.lists.open(s.ring.mem.heap)
+	s.index.open(t, &s.ring, cmp.Or(o.lists, defaultListSizes))
 	s.watches.open(t)
 	return s, nil
 }
 
 // Close frees all memory. No Cursor, View or Watch of the store may be used after it.
 func (s *Store) Close() error {
-	return errors.Join(s.ring.mem.release(), s.lists.pool.mem.release())
+	return errors.Join(s.ring.mem.release(), s.index.pool.mem.release())
 }
 
 // Append copies a validated run of count records into the ring, in one piece. It stamps each record
@@ -63,8 +63,8 @@ func (s *Store) Append(run []byte, count int, newTopics []topic.ID, firstSeq uin
 	if count == 0 {
 		return nil
 	}
-	s.cleaner.step(s, len(run))
-	chunk, off := s.ring.reserve(len(run), firstSeq, time, s.retired)
+	s.index.sweep(len(run))
+	chunk, off := s.ring.reserve(len(run), firstSeq, time)
 	stored := chunk.mem[off : int(off)+len(run) : int(off)+len(run)]
 	copy(stored, run)
 	w := stamper{s: s, chunk: chunk, newTopics: newTopics, time: time}

@@ -198,6 +198,7 @@ func TestConcurrentReaders(t *testing.T) {
 		"no spare": {ChunkBytes: minChunkBytes, SpareChunks: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
+			o.lists = tinyLists
 			w, g := newWriter(t, o), newGenerator(200)
 			w.store.alwaysMerge = name == "merge"
 			var gone atomic.Int64

@@ -21,6 +21,11 @@ func (s *Stream) Measure(set *meter.Set) {
 	set.Value("topic_table_bytes", "Memory of the topic table.", func() float64 {
 		return float64(s.table.MemoryBytes())
 	})
+	matches := s.table.MatchCache()
+	set.Value("match_cache_bytes", "Memory in which readers remember which topics match.",
+		func() float64 { return float64(matches.Bytes()) })
+	set.Total("match_cache_evictions_total",
+		"Filters whose results were forgotten because of limits.match_cache.", matches.Evictions)
 	meter.Add(set, lagCollector{s})
 	s.measureTip(set)
 	if s.history != nil {
@@ -41,9 +46,15 @@ func (s *Stream) measureTip(set *meter.Set) {
 	set.Value("tip_used_bytes", "Bytes of the ring in use.", func() float64 {
 		return float64(stats().UsedBytes)
 	})
-	set.Value("tip_index_bytes", "Memory of the partition index.", func() float64 {
+	set.Value("tip_index_bytes", "Memory of the tip's index.", func() float64 {
 		return float64(stats().IndexBytes)
 	})
+	set.Value("tip_index_lists", "Posting lists in the tip's index.", func() float64 {
+		return float64(stats().Lists)
+	})
+	set.Total("tip_filtered_messages_total",
+		"Messages that readers found in shared posting lists and did not want.",
+		func() uint64 { return stats().Filtered })
 	set.Value("tip_held_chunks", "Chunks beyond the size of the ring that are not archived yet.",
 		func() float64 { return float64(stats().HeldChunks) })
 	meter.Add(set, prometheus.NewCounterFunc(prometheus.CounterOpts{

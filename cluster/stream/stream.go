@@ -26,6 +26,8 @@ type Options struct {
 	MaxTopics    int // at most topic.LimitMaxTopics. 0: fsm.DefaultMaxTopics
 	MaxProducers int // at most math.MaxUint32. 0: fsm.DefaultMaxProducers
 
+	MatchCacheBytes int64 // may differ between nodes. 0: topic.DefaultMatchCacheBytes
+
 	History *HistoryOptions // nil: the stream keeps only the tip
 }
 
@@ -63,6 +65,9 @@ func Open(o Options) (*Stream, error) {
 		o.MaxProducers = fsm.DefaultMaxProducers
 	}
 	table := topic.NewTable(o.MaxTopics)
+	if o.MatchCacheBytes > 0 {
+		table.MatchCache().SetLimit(o.MatchCacheBytes)
+	}
 	tip, err := tipstore.Open(o.Tip, table)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: open the stream's tip: %w", err)

@@ -102,6 +102,7 @@ type Limits struct {
 	ConnectionInflight Size  `key:"connection_inflight" default:"8MiB"`
 	Subscriptions      Count `key:"subscriptions" default:"1024"`
 	EventStreams       Count `key:"event_streams" default:"1024"`
+	MatchCache         Size  `key:"match_cache" default:"64MiB"`
 }
 
 // Raft is the section "raft".

@@ -100,6 +100,8 @@ var docs = map[string]string{
 		"acknowledgement. At the limit, the node stops reading from the connection.",
 	"limits.subscriptions": "Subscriptions on one connection. More are refused.",
 	"limits.event_streams": "Subscriptions over HTTP at the same time. More are refused.",
+	"limits.match_cache": "Memory in which busy readers remember which topics match their " +
+		"filters. At the limit the oldest results are forgotten, and their readers get slower.",
 
 	"raft":                   "The timeouts of Raft.",
 	"raft.heartbeat_timeout": "A follower that hears nothing for this long starts an election.",

@@ -142,6 +142,8 @@ func (v *validator) limits(l Limits) {
 	}
 	v.check(l.ConnectionInflight >= 1<<20 && l.ConnectionInflight <= 1<<30,
 		"limits.connection_inflight", "must be between 1MiB and 1GiB")
+	v.check(l.MatchCache >= 1<<20 && l.MatchCache <= 64<<30, "limits.match_cache",
+		"must be between 1MiB and 64GiB")
 }
 
 func (v *validator) raft(r Raft) {

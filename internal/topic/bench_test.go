@@ -201,25 +201,6 @@ func BenchmarkMatch(b *testing.B) {
 	}
 }
 
-// BenchmarkPartitions creates a matcher and finds its partitions among a million.
-func BenchmarkPartitions(b *testing.B) {
-	names := make([][]byte, million)
-	for i := range names {
-		names[i] = fmt.Appendf(nil, "group-%d/p%d", i%1000, i)
-	}
-	t := filledTable(b, names)
-	for _, filter := range []string{"group-7/p7", "group-7/**", "**"} {
-		fs := mustFilters(b, filter)
-		b.Run(filter, func(b *testing.B) {
-			var dst []PartitionID
-			for b.Loop() {
-				dst, _ = NewMatcher(t, fs).Partitions(dst[:0], 0)
-			}
-			b.ReportMetric(float64(len(dst)), "partitions")
-		})
-	}
-}
-
 func BenchmarkList(b *testing.B) {
 	t := filledTable(b, realisticNames(million))
 	all, _ := ParseFilter("**")

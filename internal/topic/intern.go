@@ -167,6 +167,7 @@ func (t *Table) fill(c *chain, off uint32) (parts uint32) {
 func (t *Table) link(c *chain) {
 	p := t.row(c.parent)
 	t.row(ID(c.first)).next = ID(p.first.Load())
+	t.row(ID(c.first)).rank = p.children.Load()
 	for depth := c.depth; depth <= c.count; depth++ {
 		t.memory.Add(t.index.put(c.hashes[depth-1], ID(int(c.first)+depth-c.depth)))
 	}

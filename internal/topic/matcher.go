@@ -1,5 +1,11 @@
 package topic
 
+import (
+	"cmp"
+	"slices"
+	"sort"
+)
+
 // Coverage says how much of a partition a matcher matches.
 type Coverage uint8
 
@@ -15,26 +21,40 @@ const (
 // String returns "none", "some" or "all".
 func (c Coverage) String() string { return [...]string{"none", "some", "all"}[c] }
 
-// Matcher evaluates filters for the node ids of a table. A result depends only on the node's name,
-// so it is computed once and cached in two bits per id. The cache allocates pages only for ids that
-// were looked up. The table may grow at the same time. A Matcher must not be used by two goroutines
-// at once.
+// Anchor is a filter whose path is a node of the table.
+type Anchor struct {
+	Node    ID
+	Subtree bool
+}
+
+// Matcher evaluates filters for the node ids of a table, which may grow at the same time. It takes
+// about 100 bytes, and 8 for each filter. A matcher that is asked a lot remembers its results in
+// the table's MatchCache. A Matcher must not be used by two goroutines at once.
 type Matcher struct {
 	table   *Table
 	filters Filters
-	all     bool     // filters is "**"; the fields below are unused then
-	ids     verdicts // for each node: unknown, none or some
-	parts   verdicts // for each partition: its coverage
-	scopes  []scope  // where the filters can find partitions; sorted by path, without duplicates
+	all     bool // filters is "**"
+	direct  bool // filters are a few single topics: comparing ids is faster than the cache
+
+	// Invariant: anchors are the filters whose nodes are below known, in the order of the nodes.
+	// None has more than deepest segments.
+	deepest uint8
+	known   ID
+	anchors []Anchor
+
+	memo   *memo // never nil
+	misses int   // results that memo had no place for
 }
 
 // NewMatcher returns a matcher for fs, which must not change afterwards.
 func NewMatcher(t *Table, fs Filters) *Matcher {
-	m := &Matcher{table: t, filters: fs, all: fs.Everything()}
-	if !m.all {
-		m.scopes = newScopes(fs)
+	return &Matcher{
+		table:   t,
+		filters: fs,
+		all:     fs.Everything(),
+		direct:  len(fs) <= linearFilters && !slices.ContainsFunc(fs, Filter.Subtree),
+		memo:    noMemo,
 	}
-	return m
 }
 
 // Filters returns the filters that the matcher evaluates.
@@ -43,33 +63,114 @@ func (m *Matcher) Filters() Filters { return m.filters }
 // Everything reports whether every topic matches ("**").
 func (m *Matcher) Everything() bool { return m.all }
 
-// Match reports whether the path of a node matches.
-func (m *Matcher) Match(id ID) bool {
-	if m.all {
-		return true
+// Anchors returns the filters whose paths exist now. Only these have matched a message so far. The
+// slice is valid until the next call of a method.
+func (m *Matcher) Anchors() []Anchor {
+	from, to, had := m.known, ID(m.table.Nodes()), len(m.anchors)
+	m.known = to
+	switch {
+	case had == len(m.filters):
+	case int(to-from) < len(m.filters):
+		for id := from; id < to; id++ {
+			if i, ok := m.filters.find(m.table.Name(id)); ok {
+				m.addAnchor(id, m.filters[i])
+			}
+		}
+	default:
+		for _, f := range m.filters {
+			if id, ok := m.table.Lookup(f.path); ok && from <= id && id < to {
+				m.addAnchor(id, f)
+			}
+		}
+		slices.SortFunc(m.anchors[had:], func(a, b Anchor) int {
+			return cmp.Compare(a.Node, b.Node)
+		})
 	}
-	if v := m.ids.get(uint32(id)); v != unknown {
-		return v == some
-	}
-	return m.decide(id)
+	return m.anchors
 }
 
-// decide computes and caches the result for a node. Most nodes are in a partition that matches
-// completely or not at all; only for the others does it read the name.
-func (m *Matcher) decide(id ID) bool {
-	p, matches := m.table.Partition(id), false
-	if p == NoPartition {
-		matches = m.filters.Match(m.table.Name(id))
-	} else {
-		coverage := m.Coverage(p)
-		matches = coverage == CoverAll || coverage == CoverSome && m.filters.Match(m.table.Name(id))
+func (m *Matcher) addAnchor(id ID, f Filter) {
+	m.anchors = append(m.anchors, Anchor{id, f.subtree})
+	m.deepest = max(m.deepest, m.table.row(id).depth)
+}
+
+// NoneAfter reports whether the table proves that none of the messages that it counts is a match
+// after seq. It knows the last seq of a topic, but not that of a subtree.
+func (m *Matcher) NoneAfter(seq uint64) bool {
+	for _, a := range m.Anchors() {
+		if r := m.table.row(a.Node); r.lastSeq.Load() > seq || a.Subtree && r.children.Load() > 0 {
+			return false
+		}
 	}
-	if matches {
-		m.ids.set(uint32(id), some)
-	} else {
-		m.ids.set(uint32(id), none)
+	return true
+}
+
+// Match reports whether the path of a node matches.
+func (m *Matcher) Match(id ID) bool {
+	v := m.memo.verdicts.Load().get(id)
+	if v == unknown {
+		return m.all || m.miss(id)
 	}
-	return matches
+	return v != noMatch
+}
+
+// miss is Match for a node without a cached result.
+func (m *Matcher) miss(id ID) bool {
+	if id >= m.known {
+		if m.Anchors(); id >= m.known { // the node is being created
+			return m.filters.Match(m.table.Name(id))
+		}
+	}
+	if m.direct || len(m.anchors) == 0 {
+		return slices.Contains(m.anchors, Anchor{Node: id})
+	}
+	cached := m.memo.verdicts.Load()
+	if !cached.hasPlace(id) {
+		m.askCache()
+	}
+	return m.decide(id, cached) != noMatch
+}
+
+// askCache counts a result that cannot be remembered, and asks the cache for room whenever their
+// number has doubled.
+func (m *Matcher) askCache() {
+	if m.misses++; m.misses < minMisses || m.misses&(m.misses-1) != 0 {
+		return
+	}
+	if found := m.table.matches.memoOf(m.filters, int(m.known), m.misses); found != nil {
+		m.memo, m.misses = found, 0
+	}
+}
+
+// decide computes the verdict of a node below known from that of its parent. It reads no names.
+func (m *Matcher) decide(id ID, cached *verdicts) verdict {
+	v := noMatch
+	if id >= m.anchors[0].Node { // otherwise the nodes above it are no anchors either
+		r := m.table.row(id)
+		above := cached.get(r.parent)
+		if above == unknown {
+			above = m.decide(r.parent, cached)
+		}
+		if above == subtreeMatch {
+			v = subtreeMatch
+		} else if r.depth <= m.deepest {
+			v = m.anchorAt(id)
+		}
+	}
+	cached.set(id, v)
+	return v
+}
+
+// anchorAt returns the verdict of a node that is not below a subtree filter.
+func (m *Matcher) anchorAt(id ID) verdict {
+	i := sort.Search(len(m.anchors), func(i int) bool { return m.anchors[i].Node >= id })
+	switch {
+	case i == len(m.anchors) || m.anchors[i].Node != id:
+		return noMatch
+	case m.anchors[i].Subtree:
+		return subtreeMatch
+	}
+	return topicMatch
 }
 
 // Coverage returns how much of a partition matches. The result for a partition never changes.
@@ -77,15 +178,6 @@ func (m *Matcher) Coverage(p PartitionID) Coverage {
 	if m.all {
 		return CoverAll
 	}
-	if v := m.parts.get(uint32(p)); v != unknown {
-		return Coverage(v - none)
-	}
-	c := m.cover(p)
-	m.parts.set(uint32(p), none+verdict(c))
-	return c
-}
-
-func (m *Matcher) cover(p PartitionID) Coverage {
 	node := m.table.PartitionNode(p)
 	path := m.table.Name(node)
 	at, exact := m.filters.find(path)

@@ -232,6 +232,11 @@ func (m *model) checkNode(t *rapid.T, table *Table, id ID, path string) {
 		children:  fmt.Sprint(m.children(path)),
 		counts:    m.counts[path],
 	}
+	for rank, child := range slices.Sorted(table.Children(id)) {
+		if int(table.Rank(child)) != rank {
+			t.Fatalf("node %d has rank %d, want %d", child, table.Rank(child), rank)
+		}
+	}
 	if got != want {
 		t.Fatalf("node %d:\n got %+v\nwant %+v", id, got, want)
 	}
@@ -313,8 +318,7 @@ func TestMatcherAgainstDefinition(t *testing.T) {
 		table := NewTable(1000)
 		list := drawFilters(t)
 		m := NewMatcher(table, mustFilters(t, list...))
-		seen := 0
-		var parts []PartitionID
+		table.MatchCache().SetLimit(rapid.SampledFrom([]int64{0, 1 << 20}).Draw(t, "cache"))
 		for range rapid.IntRange(1, 6).Draw(t, "rounds") {
 			for _, name := range rapid.SliceOfN(rapid.Custom(drawName), 0, 15).Draw(t, "names") {
 				mustIntern(t, table, name)
@@ -324,12 +328,12 @@ func TestMatcherAgainstDefinition(t *testing.T) {
 					checkMatch(t, m, list, ID(id))
 				}
 			}
-			parts, seen = m.Partitions(parts, seen)
+			if rapid.Bool().Draw(t, "all") {
+				checkMatcher(t, m, list)
+			}
 		}
-		checkMatcher(t, m, list, parts)
-		fresh := NewMatcher(table, mustFilters(t, list...))
-		atOnce, _ := fresh.Partitions(nil, 0)
-		checkMatcher(t, fresh, list, atOnce)
+		checkMatcher(t, m, list)
+		checkMatcher(t, NewMatcher(table, mustFilters(t, list...)), list)
 	})
 }
 
@@ -340,23 +344,31 @@ func checkMatch(t *rapid.T, m *Matcher, list []string, id ID) {
 	}
 }
 
-func checkMatcher(t *rapid.T, m *Matcher, list []string, parts []PartitionID) {
+func checkMatcher(t *rapid.T, m *Matcher, list []string) {
 	for id := 1; id < m.table.Nodes(); id++ {
 		checkMatch(t, m, list, ID(id))
 		checkMatch(t, m, list, ID(id))
 	}
-	var want []PartitionID
+	checkAnchors(t, m)
 	for p := range PartitionID(m.table.Partitions()) {
 		path := m.table.Name(m.table.PartitionNode(p))
 		c := slowCoverage(list, path)
 		if got := m.Coverage(p); got != c {
 			t.Fatalf("Coverage(%q) = %v, want %v, filters %q", path, got, c, list)
 		}
-		if c != CoverNone {
-			want = append(want, p)
+	}
+}
+
+func checkAnchors(t *rapid.T, m *Matcher) {
+	var want []Anchor
+	for id := range ID(m.table.Nodes()) {
+		for _, f := range m.filters {
+			if f.path == m.table.Name(id) {
+				want = append(want, Anchor{id, f.subtree})
+			}
 		}
 	}
-	if fmt.Sprint(parts) != fmt.Sprint(want) {
-		t.Fatalf("partitions %v, want %v, filters %q", parts, want, list)
+	if got := m.Anchors(); !slices.Equal(got, want) {
+		t.Fatalf("anchors %v, want %v, filters %q", got, want, m.filters)
 	}
 }

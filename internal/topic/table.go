@@ -58,7 +58,7 @@ type row struct {
 	// a topic.
 	partition atomic.Uint32
 	topic     atomic.Uint32 // 1 if the node is a topic; never goes back to 0
-	_         [4]byte
+	rank      uint32        // number of older siblings
 }
 
 // Compile-time check: a row is exactly one cache line. Chunks of rows begin on a page.
@@ -81,6 +81,8 @@ type Table struct {
 	topicCount atomic.Uint32
 	memory     atomic.Int64 // bytes of all chunks, shards and directories
 
+	matches MatchCache
+
 	digest struct {
 		mu    sync.Mutex
 		names hash.Hash // covers the names of nodes [1, upTo)
@@ -102,6 +104,7 @@ func NewTable(maxTopics int) *Table {
 		index:      index{seed: maphash.MakeSeed()},
 	}
 	t.SetMaxTopics(maxTopics)
+	t.matches.open()
 	t.memory.Add(int64(unsafe.Sizeof(*t)) + t.rows.dirBytes() + t.partitions.dirBytes() +
 		t.names.dirBytes())
 	t.memory.Add(t.rows.reserve(1))
@@ -193,6 +196,9 @@ func (t *Table) Parent(id ID) ID { return t.row(id).parent }
 
 // Depth returns the number of segments of the node's path.
 func (t *Table) Depth(id ID) int { return int(t.row(id).depth) }
+
+// Rank returns the number of the node's older siblings.
+func (t *Table) Rank(id ID) uint32 { return t.row(id).rank }
 
 // Partition returns the partition of a node. It is named by the first two segments of the node's
 // path. A one-segment node has its own partition once it is a topic, and NoPartition before.

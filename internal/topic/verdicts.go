@@ -1,46 +1,41 @@
 package topic
 
-// verdict is a cached result of a matcher: two bits.
-type verdict uint8
+import "sync/atomic"
+
+// verdict is what some filters say about a node: two bits.
+type verdict uint32
 
 const (
-	unknown verdict = iota
-	none            // a node that does not match, or a partition with CoverNone
-	some            // a node that matches, or a partition with CoverSome
-	all             // a partition with CoverAll
+	unknown      verdict = iota
+	noMatch              // the node does not match
+	topicMatch           // the node matches a filter for one topic
+	subtreeMatch         // the node matches, and so does everything below it
 )
 
 const (
 	verdictBits     = 2
-	verdictsPerWord = 64 / verdictBits
-	pageBits        = 12
-	pageVerdicts    = 1 << pageBits
-	pageWords       = pageVerdicts / verdictsPerWord // a page is 1 KiB
+	verdictsPerWord = 32 / verdictBits
 )
 
-// verdicts maps numbers to verdicts. It allocates pages only where a verdict was set.
-type verdicts struct {
-	pages []*[pageWords]uint64
-}
+// verdicts holds a verdict for each node up to some id. All methods are safe for concurrent use:
+// names never change, so all who set the verdict of a node set the same bits.
+type verdicts struct{ words []atomic.Uint32 }
 
-func (v *verdicts) get(n uint32) verdict {
-	page := n >> pageBits
-	if int(page) >= len(v.pages) || v.pages[page] == nil {
+// noVerdicts has a place for no node.
+var noVerdicts = new(verdicts)
+
+func (v *verdicts) hasPlace(id ID) bool { return int(id/verdictsPerWord) < len(v.words) }
+
+func (v *verdicts) get(id ID) verdict {
+	if !v.hasPlace(id) {
 		return unknown
 	}
-	word := v.pages[page][n%pageVerdicts/verdictsPerWord]
-	return verdict(word>>(n%verdictsPerWord*verdictBits)) & 3
+	return verdict(v.words[id/verdictsPerWord].Load()>>(id%verdictsPerWord*verdictBits)) & 3
 }
 
-// set stores the verdict of a number that has none yet.
-func (v *verdicts) set(n uint32, x verdict) {
-	page := int(n >> pageBits)
-	if page >= len(v.pages) {
-		v.pages = append(v.pages, make([]*[pageWords]uint64, page+1-len(v.pages))...)
+// set stores the verdict of a node, if there is a place for it.
+func (v *verdicts) set(id ID, x verdict) {
+	if v.hasPlace(id) {
+		v.words[id/verdictsPerWord].Or(uint32(x) << (id % verdictsPerWord * verdictBits))
 	}
-	if v.pages[page] == nil {
-		v.pages[page] = new([pageWords]uint64)
-	}
-	shift := n % verdictsPerWord * verdictBits
-	v.pages[page][n%pageVerdicts/verdictsPerWord] |= uint64(x) << shift
 }

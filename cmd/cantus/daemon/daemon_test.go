@@ -214,6 +214,7 @@ func TestEveryKeyHasAnEffect(t *testing.T) {
 		"limits.connection_inflight":   "2MiB",
 		"limits.subscriptions":         "8",
 		"limits.event_streams":         "9",
+		"limits.match_cache":           "2MiB",
 		"raft.heartbeat_timeout":       "700ms",
 		"raft.election_timeout":        "2s",
 		"raft.lease_timeout":           "200ms",

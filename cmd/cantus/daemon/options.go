@@ -105,8 +105,9 @@ func streamOptions(c *config.Config) stream.Options {
 			ChunkBytes: int(c.Tip.Chunk),
 			IndexOff:   c.Tip.Index == "off",
 		},
-		MaxTopics:    int(c.Limits.Topics),
-		MaxProducers: int(c.Limits.Producers),
+		MaxTopics:       int(c.Limits.Topics),
+		MaxProducers:    int(c.Limits.Producers),
+		MatchCacheBytes: int64(c.Limits.MatchCache),
 		History: &stream.HistoryOptions{
 			RewriteRate:   int64(c.History.RewriteRate),
 			ScrubInterval: c.History.ScrubInterval.Std(),

@@ -1,0 +1,136 @@
+package tipstore
+
+import (
+	"iter"
+	"math"
+	"sync/atomic"
+)
+
+// list is a posting list: a chain of blocks with the positions of records, from the oldest one in
+// the ring to the newest. Only the writer changes it.
+//
+// Invariant: positions ascend along the list. head and tail are either both 0 or both name blocks
+// of the list. Every block holds an entry before it is linked.
+type list struct {
+	last       uint64 // unit of the newest entry; see storeUnit
+	head, tail uint32 // oldest and newest block; loaded and stored atomically
+
+	// Only the writer uses these three.
+	base  uint64 // base of the newest block
+	count uint16 // entries in the newest block
+	room  uint16 // entries that fit into the newest block; 0 if there is no block
+
+	// Readers estimate costs with these two.
+	closed atomic.Uint32 // entries in all blocks but the newest
+	first  atomic.Uint64 // base of the oldest block
+}
+
+// entries returns the length of the list. Only the writer calls it.
+func (l *list) entries() int { return int(l.closed.Load()) + int(l.count) }
+
+// add appends the unit of a record. It reports whether that began a block.
+func (l *list) add(p *pool, unit uint64) (extended bool) {
+	storeUnit(&l.last, unit)
+	delta := unit - l.base
+	if l.count == l.room || delta > math.MaxUint32 {
+		l.extend(p, unit)
+		return true
+	}
+	storeEntry(p.ptr(ref(l.tail)).entry(uint32(l.count)), uint32(delta))
+	l.count++
+	return false
+}
+
+// extend starts a new block with the unit of a record.
+func (l *list) extend(p *pool, unit uint64) {
+	class := classFor(l.closed.Add(uint32(l.count)))
+	r, b := p.alloc(class, unit-1, ref(l.tail))
+	storeEntry(b.entry(0), 1)
+	if l.tail != 0 {
+		atomic.StoreUint32(p.ptr(ref(l.tail)).next(), uint32(r))
+	} else {
+		l.first.Store(unit - 1)
+		atomic.StoreUint32(&l.head, uint32(r))
+	}
+	atomic.StoreUint32(&l.tail, uint32(r))
+	l.count, l.room, l.base = 1, uint16(classEntries[class]), unit-1
+}
+
+// classFor returns the class of the next block for a list with the given number of entries. The
+// oldest and the newest block are half empty on average, so they must be small compared to the
+// list.
+func classFor(entries uint32) int {
+	class := topClass
+	for class > 0 && 2*classEntries[class] > entries {
+		class--
+	}
+	return class
+}
+
+// drop frees the blocks in which all entries are below unit. The tail must have passed them.
+func (l *list) drop(p *pool, unit uint64) {
+	for l.head != 0 && l.first.Load() < unit {
+		r := ref(l.head)
+		b := p.ptr(r)
+		entries := l.entriesIn(p, r)
+		if l.first.Load()+uint64(b.loadEntry(entries-1)) >= unit {
+			return
+		}
+		next := b.loadNext()
+		atomic.StoreUint32(&l.head, uint32(next))
+		if next == 0 {
+			atomic.StoreUint32(&l.tail, 0)
+			l.count, l.room, l.base = 0, 0, 0
+		} else {
+			atomic.StoreUint32(p.ptr(next).prev(), 0)
+			base, _ := p.ptr(next).loadBase()
+			l.first.Store(base)
+			l.closed.Add(-entries)
+		}
+		p.free(r)
+	}
+}
+
+// entriesIn returns the number of entries in a block. All but the newest are full, unless a delta
+// would have overflowed. Only the writer calls it.
+func (l *list) entriesIn(p *pool, r ref) uint32 {
+	if r == ref(l.tail) {
+		return uint32(l.count)
+	}
+	b := p.ptr(r)
+	_, n := b.loadBase()
+	for b.loadEntry(n-1) == 0 {
+		n--
+	}
+	return n
+}
+
+// units returns all entries. Only the writer calls it.
+func (l *list) units(p *pool) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		for r := ref(l.head); r != 0; r = p.ptr(r).loadNext() {
+			b := p.ptr(r)
+			base, _ := b.loadBase()
+			for i := range l.entriesIn(p, r) {
+				if !yield(base + uint64(b.loadEntry(i))) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// estimate returns about how many entries are at or above unit. It returns 0 only if there is none
+// below the fence that the caller has loaded.
+func (l *list) estimate(unit uint64) uint64 {
+	last := atomic.LoadUint64(&l.last)
+	if last < unit {
+		return 0
+	}
+	closed := l.closed.Load()
+	n := closed + classEntries[classFor(closed)]/2
+	if first := l.first.Load(); first < unit {
+		return 1 + uint64(float64(n)*float64(last-unit)/float64(last-first))
+	}
+	return uint64(n)
+}
