@@ -45,6 +45,7 @@ type conn struct {
 	// stream of the server; nil until the server knows it, then it never changes
 	stream     atomic.Pointer[branch.Lineage]
 	framesRead atomic.Uint64
+	progress   atomic.Uint64 // of idle subscriptions; stored under mu
 
 	mu struct {
 		sync.Mutex
@@ -95,6 +96,9 @@ func (cn *conn) fail(err error) {
 	}
 	cn.mu.err = fmt.Errorf("server %s: %w", cn.addr, err)
 	waiting, links := cn.mu.pending, cn.mu.links
+	for _, l := range links {
+		l.endIdleLocked() // the read loop may still have frames
+	}
 	cn.mu.pending, cn.mu.links, cn.mu.out = nil, nil, nil
 	err = cn.mu.err
 	cn.mu.Unlock()

@@ -27,7 +27,7 @@ func (cn *conn) dispatch(f *wire.Frame) error {
 	switch f.Type {
 	case wire.TAck:
 		return cn.onAck(f)
-	case wire.TData, wire.TSubscribed, wire.TProgress, wire.TCaughtUp, wire.TEnded:
+	case wire.TData, wire.TSubscribed, wire.TProgress, wire.TIdle, wire.TCaughtUp, wire.TEnded:
 		return cn.queueFrame(f)
 	case wire.TTopicNames:
 		return cn.onTopicNames(f)

@@ -20,7 +20,8 @@ type link struct {
 	id    uint32
 	limit int // the most credit that the server may have, in bytes
 
-	sig chan struct{} // holds one token: something was pushed
+	sig  chan struct{} // holds one token: something was pushed
+	idle *idleSpan     // nil unless the last frame was IDLE; guarded by cn.mu
 
 	mu     sync.Mutex
 	items  []item
@@ -44,7 +45,8 @@ const (
 type item struct {
 	kind       itemKind
 	subscribed wire.Subscribed
-	seq        uint64 // for itemProgress and itemCaughtUp
+	seq        uint64    // for itemProgress and itemCaughtUp
+	idle       *idleSpan // for itemProgress, if the frame was IDLE
 	data       wire.Data
 	buf        *wire.Buffer // holds data; the receiver of the item frees it
 	size       int          // bytes of records, which use up credit
@@ -101,8 +103,7 @@ func (l *link) next(ctx context.Context, closed <-chan struct{}) (item, error) {
 // close ends the subscription on the server and drops the queued items.
 func (l *link) close() {
 	l.cn.mu.Lock()
-	if _, ok := l.cn.mu.links[l.id]; ok {
-		delete(l.cn.mu.links, l.id)
+	if l.cn.removeLinkLocked(l.id) != nil {
 		l.cn.mu.out = wire.AppendEmpty(l.cn.mu.out, wire.TUnsubscribe, l.id)
 		l.cn.wakeWriter()
 	}
@@ -153,19 +154,36 @@ func (cn *conn) subscribe(ctx context.Context, s *wire.Subscribe,
 	return nil, wire.Subscribed{}, err
 }
 
-// linkOf returns the subscription with an id, or nil if it was closed. Frames of a closed one may
-// still arrive.
-func (cn *conn) linkOf(id uint32) *link {
+// linkFor returns the subscription that a frame is for, and the span that the frame begins, if any.
+// It returns nil if the subscription was closed: frames for it may still arrive.
+func (cn *conn) linkFor(f *wire.Frame) (*link, *idleSpan) {
 	cn.mu.Lock()
 	defer cn.mu.Unlock()
-	return cn.mu.links[id]
+	l := cn.mu.links[f.ID]
+	if l == nil {
+		return nil, nil
+	}
+	l.endIdleLocked()
+	if f.Type == wire.TIdle {
+		l.idle = &idleSpan{progress: &cn.progress}
+	}
+	return l, l.idle
+}
+
+// removeLinkLocked removes and returns a subscription, or returns nil if there is none with the id.
+func (cn *conn) removeLinkLocked(id uint32) *link {
+	l := cn.mu.links[id]
+	if l != nil {
+		l.endIdleLocked()
+		delete(cn.mu.links, id)
+	}
+	return l
 }
 
 // endLink tells a subscription that the server has ended it.
 func (cn *conn) endLink(id uint32, e *wire.Error) {
 	cn.mu.Lock()
-	l := cn.mu.links[id]
-	delete(cn.mu.links, id)
+	l := cn.removeLinkLocked(id)
 	cn.mu.Unlock()
 	if l != nil {
 		l.push(item{kind: itemEnded, err: remote("subscribe", *e)})
@@ -181,7 +199,10 @@ func (cn *conn) queueFrame(f *wire.Frame) error {
 		}
 		return err
 	}
-	l := cn.linkOf(f.ID)
+	if f.Type == wire.TProgress && f.ID == 0 {
+		return cn.onIdleProgress(f)
+	}
+	l, idle := cn.linkFor(f)
 	if l == nil {
 		return nil
 	}
@@ -194,6 +215,7 @@ func (cn *conn) queueFrame(f *wire.Frame) error {
 		return &Error{Op: "read data", Code: CodeProtocol,
 			Message: fmt.Sprintf("the server sent more than the credit of %d bytes", l.limit)}
 	}
+	it.idle = idle
 	l.push(it)
 	return nil
 }
@@ -211,7 +233,7 @@ func (cn *conn) item(f *wire.Frame) (item, error) {
 	case wire.TSubscribed:
 		s, err := wire.DecodeSubscribed(f.Body)
 		return item{kind: itemSubscribed, subscribed: s}, err
-	case wire.TProgress, wire.TCaughtUp:
+	case wire.TProgress, wire.TIdle, wire.TCaughtUp:
 		seq, err := wire.DecodeSeq(f.Body)
 		kind := itemProgress
 		if f.Type == wire.TCaughtUp {

@@ -99,6 +99,7 @@ func forkOf(err error) *branch.ForkError {
 type atomicPosition struct {
 	seq    atomic.Uint64
 	stream atomic.Pointer[branch.Lineage] // nil while both fields change
+	idle   atomic.Pointer[idleSpan]       // if not nil, the position is at least its seq
 }
 
 // enter sets the stream and the seq.
@@ -116,7 +117,8 @@ func (p *atomicPosition) store(seq uint64) { p.seq.Store(seq) }
 func (p *atomicPosition) load() Position {
 	for {
 		l := p.stream.Load()
-		seq := p.seq.Load()
+		idle := p.idle.Load().seq() // first: seq covers a span before the span is removed
+		seq := max(idle, p.seq.Load())
 		if l != nil && l == p.stream.Load() {
 			return Position{l.Position(seq)}
 		}

@@ -169,6 +169,10 @@ func (s *Subscription) grant(l *link, atLeast int) {
 
 // handle processes one item. done is true if there is something for the caller.
 func (s *Subscription) handle(l *link, it *item) (done bool, err error) {
+	if span := s.position.idle.Load(); span != nil { // this item has ended it
+		s.advance(span.seq())
+		s.position.idle.Store(nil)
+	}
 	switch it.kind {
 	case itemData:
 		if reason := s.check(l, it); reason != "" {
@@ -187,10 +191,8 @@ func (s *Subscription) handle(l *link, it *item) (done bool, err error) {
 		}
 		return true, nil
 	case itemProgress:
-		if it.seq > s.resume {
-			s.resume = it.seq
-			s.position.store(it.seq)
-		}
+		s.advance(it.seq)
+		s.position.idle.Store(it.idle)
 	case itemCaughtUp:
 		return s.handleCaughtUp(it)
 	case itemLost:
@@ -208,6 +210,14 @@ func (s *Subscription) handle(l *link, it *item) (done bool, err error) {
 		return false, s.restartAfterGap("the server sent SUBSCRIBED twice")
 	}
 	return false, nil
+}
+
+// advance notes that the caller has all matches up to seq.
+func (s *Subscription) advance(seq uint64) {
+	if seq > s.resume {
+		s.resume = seq
+		s.position.store(seq)
+	}
 }
 
 // handleCaughtUp reports to the reader, once, that it has caught up.

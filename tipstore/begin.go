@@ -16,7 +16,7 @@ func (s *Store) Begin(next uint64) {
 	}
 	s.ring.nextSeq = next
 	s.ring.tail.store(next, s.ring.head)
-	s.fence.store(next-1, s.ring.head)
+	s.moveFence()
 }
 
 // ChunkBytes returns the size of a chunk, which is also the largest run that Append takes.

@@ -24,7 +24,7 @@ func TestBegin(t *testing.T) {
 	}
 	watch := w.store.NewWatch(fs, func() { wakes++ })
 	defer watch.Close()
-	watch.Arm()
+	watch.Arm(0)
 	current, old := w.newReader(100, "**"), w.newReader(50, "**")
 	for range 2 {
 		if err := w.read(current, Limit{}); err != nil || current.view.Count != 0 ||

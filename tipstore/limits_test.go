@@ -117,7 +117,7 @@ func TestSteadyStateDoesNotAllocate(t *testing.T) {
 	for range 1000 {
 		write()
 	}
-	w.store.NewWatch(mustFilters(t, "**"), func() {}).Arm()
+	w.store.NewWatch(mustFilters(t, "**"), func() {}).Arm(0)
 	if n := testing.AllocsPerRun(2000, write); n != 0 {
 		t.Errorf("append and publish: %v allocations", n)
 	}

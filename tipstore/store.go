@@ -80,10 +80,7 @@ func (s *Store) Append(run []byte, count int, newTopics []topic.ID, firstSeq uin
 
 // Publish makes all appended records visible and wakes the watches whose filters match them.
 func (s *Store) Publish() {
-	seq, pos := s.fence.load()
-	if s.ring.nextSeq == 0 || s.ring.nextSeq-1 == seq {
-		return
+	if seq, _ := s.fence.load(); s.ring.nextSeq > seq+1 {
+		s.moveFence()
 	}
-	s.fence.store(s.ring.nextSeq-1, s.ring.head)
-	s.watches.published(s, pos)
 }

@@ -144,7 +144,7 @@ func (r *stressReader) run() error {
 	next := uint64(1)
 	cursor := r.w.store.NewCursor(topic.NewMatcher(r.w.table, r.fs), next)
 	for turn := 0; next <= r.last; turn++ {
-		watch.Arm()
+		cursor.Skip(watch.Arm(next - 1)) // check below notices if this passes a match
 		i := turn % len(r.views)
 		v := &r.views[i]
 		if v.Count > 0 && len(v.Parts) > 0 { // a kept view must not have changed

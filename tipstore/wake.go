@@ -7,74 +7,69 @@ import (
 	"github.com/cantus-bus/cantus/internal/topic"
 )
 
-// published wakes the watches that match the records from position start up to the head. The fence
-// has moved already, so if a reader armed its watch and then read without seeing the new fence, the
-// watch is still armed here. Only the writer calls published.
-func (x *watches) published(s *Store, start uint64) {
-	nodes := x.table.Nodes()
-	x.placeWaiting(nodes)
-	if x.count.Load() == 0 {
-		return
-	}
-	x.visits.begin(nodes)
-	_, tail := s.ring.tail.load()
-	shift := s.ring.shift
-	for pos := max(start, tail); pos < s.ring.head; {
-		number := pos >> shift
-		chunk := s.ring.find(number)
-		off, end := int(pos-number<<shift), int(chunk.end.Load())
-		for off < end {
-			rec := chunk.mem[off:end]
-			x.wakeTopic(topic.ID(record.Record(rec).Topic()))
-			off += record.Scan(rec)
+// moveFence makes all appended records visible, and then wakes the watches that match them. So if a
+// reader armed its watch and then read without seeing the new fence, the watch is still armed here.
+// Only the writer calls moveFence.
+func (s *Store) moveFence() {
+	x, last := &s.watches, s.ring.nextSeq-1
+	before, start := s.fence.load()
+	s.fence.store(last, s.ring.head)
+	switch first, tail := s.ring.tail.load(); {
+	case x.count.Load() == 0:
+	case first > before+1: // some messages are not in the ring, and any of them may match
+		slots := *x.slots.Load()
+		for i := range slots {
+			x.wakeChain(&slots[i], before+1)
 		}
-		pos = (number + 1) << shift
+	default:
+		x.wakeFrom(&s.ring, max(start, tail))
 	}
+	x.notified.Store(last)
 }
 
-// placeWaiting moves filters that waited for a node to the node, if it exists now. nodes is the
-// number of nodes. It takes the lock only if filters wait. A filter that is registered later finds
-// the node by itself.
-func (x *watches) placeWaiting(nodes int) {
-	from := x.seen
-	x.seen = nodes
-	if from == nodes || x.waiting.Load() == 0 {
-		return
-	}
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for id := topic.ID(from); int(id) < nodes && len(x.mu.pending) > 0; id++ {
-		x.placeWaitingLocked(x.table.Name(id), id)
+// wakeFrom wakes the watches that match the records from a position up to the head.
+func (x *watches) wakeFrom(r *ring, pos uint64) {
+	x.visits.begin(x.table.Nodes())
+	for pos < r.head {
+		number := pos >> r.shift
+		chunk := r.find(number)
+		run := chunk.mem[pos-number<<r.shift : chunk.end.Load()]
+		for ; len(run) > 0; run = run[record.Scan(run):] {
+			x.wakeTopic(topic.ID(record.Record(run).Topic()), record.Record(run).Seq())
+		}
+		pos = (number + 1) << r.shift
 	}
 }
 
 // wakeTopic wakes the watches of a topic with a new record: those of the topic itself and those of
 // the subtrees that contain it. It visits each node only once per publish.
-func (x *watches) wakeTopic(id topic.ID) {
-	exact, subtree := x.visits.visitTopic(id)
-	if exact {
-		if n := x.at(id); n != nil {
-			x.wake(n.exact.Load())
+func (x *watches) wakeTopic(id topic.ID, seq uint64) {
+	for exact, subtree := x.visits.visitTopic(id); exact || subtree; {
+		if depth := x.table.Depth(id); x.atDepth[depth].Load() > 0 {
+			key := x.keyOf(x.table.Name(id), depth)
+			if exact {
+				x.wakeKey(key, seq)
+			}
+			if subtree {
+				x.wakeKey(key|keySubtree, seq)
+			}
 		}
-	}
-	for subtree {
-		if n := x.at(id); n != nil {
-			x.wake(n.subtree.Load())
-		}
-		if id == 0 {
-			return
-		}
-		id = x.table.Parent(id)
-		subtree = x.visits.visitParent(id)
+		id = x.table.Parent(id) // the root is its own parent, and has been visited then
+		exact, subtree = false, x.visits.visitParent(id)
 	}
 }
 
-func (x *watches) wake(list *[]*Watch) {
-	if list == nil {
-		return
+func (x *watches) wakeKey(key watchKey, seq uint64) {
+	if slot, ok := x.slots.Load().find(key); ok {
+		x.wakeChain(slot, seq)
 	}
-	for _, w := range *list {
-		if w.fire() {
+}
+
+// wakeChain wakes the armed watches of a slot for the record with seq.
+func (x *watches) wakeChain(slot *watchSlot, seq uint64) {
+	for e := slot.first.Load(); e != nil; e = e.next.Load() {
+		if w := e.watch; w.state.Load() == armed && w.state.CompareAndSwap(armed, seq) {
+			w.wake()
 			x.wakes.Add(1)
 		}
 	}

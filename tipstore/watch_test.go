@@ -49,6 +49,8 @@ type watched struct {
 	*Watch
 	fs    topic.Filters
 	armed bool
+	since uint64 // the fence when it was armed
+	known bool   // it was armed once
 	woken int
 	early bool // woken before the fence moved, when a read finds nothing
 }
@@ -67,8 +69,11 @@ func (m *watchMachine) Open(rt *rapid.T) {
 func (m *watchMachine) Arm(rt *rapid.T) {
 	for _, x := range m.all {
 		if rapid.Bool().Draw(rt, "arm") {
-			x.Watch.Arm()
-			x.armed = true
+			x.Watch.Arm(0)
+			if !x.armed {
+				x.since = m.lastVisible()
+			}
+			x.armed, x.known = true, true
 		}
 	}
 }
@@ -104,19 +109,72 @@ func (m *watchMachine) Publish(rt *rapid.T) {
 	}
 }
 
-// Check does nothing; rapid needs it. Publish does the checking.
-func (m *watchMachine) Check(*rapid.T) {}
+// Check compares Quiet with the model. A watch knows nothing about the time before it was armed.
+func (m *watchMachine) Check(rt *rapid.T) {
+	for _, x := range m.all {
+		want := x.since
+		for x.known && want < m.lastVisible() && !x.fs.Match(m.model[want].topic) {
+			want++
+		}
+		if got, waiting := x.Quiet(x.since); got != want || waiting != x.armed {
+			rt.Fatalf("%v: quiet up to %d, %v; want %d, %v", x.fs, got, waiting, want, x.armed)
+		}
+		if got, _ := x.Quiet(x.since - 1); got != x.since-1 {
+			rt.Fatalf("%v: armed at %d, but quiet from before up to %d", x.fs, x.since, got)
+		}
+	}
+}
 
 // checkNoWatches fails if the registry still holds a watch or a filter.
 func checkNoWatches(t interface{ Fatalf(string, ...any) }, s *Store) {
 	x := &s.watches
-	if x.count.Load() != 0 || x.waiting.Load() != 0 || len(x.mu.pending) != 0 {
-		t.Fatalf("%d watches, %d filters waiting, pending %v", x.count.Load(), x.waiting.Load(),
-			x.mu.pending)
+	if slots := len(*x.slots.Load()); x.count.Load() != 0 || x.mu.chains != 0 ||
+		slots >= 8*minWatchSlots {
+		t.Fatalf("%d watches, %d chains, %d slots", x.count.Load(), x.mu.chains, slots)
 	}
-	for id := range topic.ID(s.table.Nodes()) {
-		if x.at(id) != nil {
-			t.Fatalf("node %d still has watchers", id)
+}
+
+// TestWatchesAmongMany grows and shrinks the table of watches. The writer must not need its lock.
+func TestWatchesAmongMany(t *testing.T) {
+	w := newWriter(t, Options{ChunkBytes: 64 << 10})
+	name := func(i int) string { return fmt.Sprint("a/b/", i%1000) }
+	var all []*Watch
+	woken := make([]int, 3000)
+	for i := range woken {
+		all = append(all, w.store.NewWatch(mustFilters(t, name(i)), func() { woken[i]++ }))
+		all[i].Arm(0)
+	}
+	for i, x := range all {
+		if i%71 != 0 {
+			x.Close()
+		}
+	}
+	w.store.watches.mu.Lock()
+	w.fill(500, name)
+	w.store.watches.mu.Unlock()
+	for i, x := range all {
+		if want := i%71 == 0 && i%1000 < 500; want != (woken[i] == 1) {
+			t.Errorf("watch %d was woken %d times", i, woken[i])
+		}
+		x.Close()
+	}
+	checkNoWatches(t, w.store)
+}
+
+// TestWatchOfMessagesThatWereNeverVisible checks that a watch does not take messages for quiet that
+// the writer could not look at.
+func TestWatchOfMessagesThatWereNeverVisible(t *testing.T) {
+	for name, lose := range map[string]func(*writer){
+		"gap":  func(w *writer) { w.store.Begin(100) },
+		"wrap": func(w *writer) { w.appendChunks(6, func(int) string { return "b" }) },
+	} {
+		w, woken := newWriter(t, Options{ChunkBytes: minChunkBytes}), false
+		x := w.store.NewWatch(mustFilters(t, "a"), func() { woken = true })
+		x.Arm(0)
+		w.fill(3, func(int) string { return "b" })
+		lose(w)
+		if upTo, waiting := x.Quiet(0); upTo != 3 || waiting || !woken {
+			t.Errorf("%s: quiet up to %d, waiting %v, woken %v", name, upTo, waiting, woken)
 		}
 	}
 }
@@ -168,7 +226,7 @@ func sleeper(t *testing.T, w *writer, filter string, i, rounds int, ready *sync.
 		case <-woken: // by an earlier Arm whose Read found records
 		default:
 		}
-		watch.Arm()
+		watch.Arm(0)
 		for more := true; more && count < rounds; {
 			_, last := w.store.Bounds()
 			if err := cursor.Read(&v, Limit{}); err != nil {
@@ -182,7 +240,6 @@ func sleeper(t *testing.T, w *writer, filter string, i, rounds int, ready *sync.
 			<-woken
 		}
 	}
-	watch.armed.Store(false)
 }
 
 // churn opens and closes watches until stop is closed.
@@ -193,7 +250,7 @@ func churn(s *Store, fs topic.Filters, stop chan struct{}) {
 			return
 		default:
 			x := s.NewWatch(fs, func() {})
-			x.Arm()
+			x.Arm(0)
 			x.Close()
 		}
 	}
@@ -208,7 +265,7 @@ func BenchmarkPublishWatched(b *testing.B) {
 			for i := range n {
 				w.intern(fmt.Sprintf("quiet/w%d/x", i))
 				fs := mustFilters(b, fmt.Sprintf("quiet/w%d/**", i), fmt.Sprintf("nobody/w%d", i))
-				w.store.NewWatch(fs, func() { wakes.Add(1) }).Arm()
+				w.store.NewWatch(fs, func() { wakes.Add(1) }).Arm(0)
 			}
 			run := benchRun(w, 100, 50, 64)
 			seq := uint64(1)

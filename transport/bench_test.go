@@ -220,7 +220,6 @@ func BenchmarkPublishBesideIdle(b *testing.B) {
 		b.Run(fmt.Sprintf("idle %d", idle), func(b *testing.B) {
 			f := start(b, func(s *setup) {
 				s.options.Heartbeat = time.Hour
-				// The ring must not turn over between two progress ticks.
 				s.stream.Tip = tipstore.Options{SizeBytes: 512 << 20}
 			})
 			for n := 0; n < idle; n += 1000 {

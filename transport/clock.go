@@ -20,10 +20,6 @@ type clock struct {
 	// heartbeats.
 	ticking      bool
 	nextProgress time.Time
-	lastSeq      uint64 // end of the tip at the last progress tick
-	// unreported is true if the position of a subscription is after its mark, so that the next tick
-	// has to wake the subscriptions.
-	unreported bool
 }
 
 func (k *clock) start(p *pump) {
@@ -94,18 +90,4 @@ func (p *pump) beat() bool {
 		"heartbeat", p.c.heartbeat)
 	p.c.cancel()
 	return false
-}
-
-// tick wakes all subscriptions, so that they send their progress. While the stream does not grow
-// and everything is reported, it only compares two numbers.
-func (p *pump) tick() {
-	k := &p.clock
-	_, lastSeq := p.c.stream.Tip().Bounds()
-	if lastSeq == k.lastSeq && !k.unreported {
-		return
-	}
-	k.lastSeq, k.unreported = lastSeq, false
-	for _, s := range p.c.subscriptions() {
-		p.c.ready.push(s)
-	}
 }

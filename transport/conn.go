@@ -29,8 +29,7 @@ type conn struct {
 	metrics *metrics
 	log     hclog.Logger
 
-	largeRing bool // the tip is large enough for skipTo
-	nc        net.Conn
+	nc net.Conn
 
 	// ctx ends when the connection is over. Then nc is closed. Everything that blocks watches ctx.
 	ctx    context.Context
@@ -91,7 +90,6 @@ func newConn(s *Server, nc net.Conn) *conn {
 	c.ctx, c.cancel = context.WithCancel(s.ctx)
 	c.frames = wire.NewReader(countingReader{c}, wire.MaxHandshakeFrame)
 	c.aliases.table = c.stream.Table()
-	c.largeRing = c.stream.Tip().Stats().RingBytes >= minSkipRing
 	c.subs.byID = make(map[uint32]*subscription)
 	return c
 }

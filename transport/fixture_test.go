@@ -49,7 +49,7 @@ type setup struct {
 // piped makes a test work with virtual time, which sockets do not support.
 func piped(s *setup) { s.piped = true }
 
-// smallRing sets a tip that wraps after a few MB, but is large enough for minSkipRing.
+// smallRing sets a tip that wraps after a few MB.
 func smallRing(s *setup) {
 	s.stream.Tip = tipstore.Options{SizeBytes: 8 << 20, ChunkBytes: 2 << 20}
 }

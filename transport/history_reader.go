@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -24,53 +23,47 @@ type historyReader struct {
 // fetch is one read of history. While it is running, the historyReader owns it and the reader of
 // its subscription. Otherwise the pump owns them.
 type fetch struct {
-	view          *tipstore.View // nil: there is no fetch
-	limit         tipstore.Limit
-	noMatchBefore uint64 // of the subscription, before it was armed
-	err           error
-	done          atomic.Bool
+	view  *tipstore.View
+	limit tipstore.Limit
+	err   error
+	done  atomic.Bool
 }
 
-func (f *fetch) running() bool { return f.view != nil && !f.done.Load() }
+// running reports whether there is a fetch that is not done. f may be nil.
+func (f *fetch) running() bool { return f != nil && !f.done.Load() }
 
-// drop releases the result. The fetch must not be running.
+// drop releases the result. f may be nil, and must not be running.
 func (f *fetch) drop() {
-	if f.view != nil {
+	if f != nil {
 		f.view.Release()
-		f.view = nil
 	}
 }
 
 // startFetch hands a subscription to the historyReader, which puts it back into the ready queue.
-func (p *pump) startFetch(s *subscription, noMatchBefore uint64) {
-	f := &s.fetch
-	f.view, f.limit, f.noMatchBefore = p.out.view(), p.limit(s), noMatchBefore
+func (p *pump) startFetch(s *subscription) {
+	s.fetch = &fetch{view: p.out.view(), limit: p.limit(s)}
 	p.c.history.add(s)
 }
 
 // serveFetched sends the result of a fetch. The subscription must not go to sleep afterwards,
 // because a wake during the fetch had no effect. So it starts the next fetch, or is served again.
 func (p *pump) serveFetched(s *subscription) {
-	f := &s.fetch
-	v := f.view
-	f.view = nil
-	if !p.sendRead(s, v, f.noMatchBefore, f.err) {
+	f := s.fetch
+	s.fetch = nil
+	if !p.sendRead(s, f.view, f.err) {
 		return
 	}
-	s.idle = false
 	if s.credit.Load() > 0 && s.reader.Slow() {
-		p.startFetch(s, s.arm())
+		p.startFetch(s)
 		return
 	}
 	p.c.ready.push(s)
 }
 
-// add starts a fetch. It clears done under the lock, because the read may be finished as soon as
-// the lock is released.
+// add starts a fetch.
 func (h *historyReader) add(s *subscription) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s.fetch.done.Store(false)
 	h.queue = append(h.queue, s)
 	if !h.busy {
 		h.busy = true
@@ -81,7 +74,7 @@ func (h *historyReader) add(s *subscription) {
 // run reads until the queue is empty.
 func (h *historyReader) run() {
 	for s := h.next(); s != nil; s = h.next() {
-		f := &s.fetch
+		f := s.fetch
 		f.err = s.reader.Read(f.view, f.limit)
 		f.done.Store(true)
 		s.wake()
@@ -96,7 +89,7 @@ func (h *historyReader) next() (s *subscription) {
 		return nil
 	}
 	s = h.queue[0]
-	h.queue = slices.Delete(h.queue, 0, 1)
+	h.queue[0], h.queue = nil, h.queue[1:]
 	return s
 }
 

@@ -154,11 +154,12 @@ func TestProgressThroughHistory(t *testing.T) {
 		p := f.connect()
 		d := p.read(1, wire.Subscribe{Filters: []string{filter}})
 		p.follow(func() bool { return d.mark == head }, d)
-		want := len(matches)
+		want, marks := len(matches), 2
 		if strings.HasPrefix(filter, "never") {
-			want = 0
+			want, marks = 0, 1 // history is not read
 		}
-		if len(d.messages) != want || d.caughtUp != 1 || d.head != head || len(d.progress) < 2 {
+		if len(d.messages) != want || d.caughtUp != 1 || d.head != head ||
+			len(d.progress) < marks {
 			t.Errorf("%s: %d messages, caught up %d times, marks %v", filter, len(d.messages),
 				d.caughtUp, d.progress)
 		}

@@ -74,7 +74,7 @@ type Options struct {
 	// WriteTimeout is how long a client may receive nothing before its connection is closed. The
 	// default is 15 s.
 	WriteTimeout time.Duration
-	// Progress is how long a subscription has no match before its position is sent. The default is
+	// Progress is how often the position of subscriptions without matches is sent. The default is
 	// 1 s.
 	Progress time.Duration
 	// Linger is how long a connection that the server ends stays half open, so that the last error

@@ -20,6 +20,11 @@ type pump struct {
 	round []*subscription
 	next  int
 
+	// awake are the subscriptions that the next tick looks at: see progress.go.
+	awake    []*subscription
+	idle     int    // number of idle subscriptions
+	idleMark uint64 // seq of the last PROGRESS with id 0
+
 	spare    []byte // the buffer for replies.take
 	seen     seen
 	names    []wire.TopicName
@@ -47,11 +52,11 @@ func (c *conn) pump(topology uint64) {
 func (p *pump) turn() bool {
 	p.now = time.Now()
 	p.out.reset()
-	if !p.clock.check(p) {
-		return false
-	}
 	last := p.c.finishing.Load() // before the replies are taken, so that they have the last frame
 	if !last {
+		if !p.clock.check(p) {
+			return false
+		}
 		p.serveReady()
 		p.sendTopology()
 		p.sendGoodbye()

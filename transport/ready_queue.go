@@ -12,12 +12,12 @@ type readyQueue struct {
 
 // push adds s to the queue. It returns false if s was in the queue already.
 func (q *readyQueue) push(s *subscription) bool {
+	q.mu.Lock() // first, so that s is in the list when either of two concurrent calls returns
+	defer q.mu.Unlock()
 	if s.queued.Swap(true) {
 		return false
 	}
-	q.mu.Lock()
 	q.list = append(q.list, s)
-	q.mu.Unlock()
 	return true
 }
 

@@ -19,49 +19,31 @@ func (p *pump) serve(s *subscription) {
 		return
 	}
 	p.clock.startTicks(p)
-	if s.fetch.view != nil {
+	p.keepAwake(s)
+	if s.fetch != nil {
 		p.serveFetched(s)
 		return
 	}
 	p.sendCaughtUp(s)
 	if s.credit.Load() <= 0 {
-		p.starve(s)
 		return // credit wakes it
 	}
-	s.starved = false
-	noMatchBefore := s.arm()
-	if s.reader.Slow() && !p.skipHistory(s, noMatchBefore) {
-		p.startFetch(s, noMatchBefore)
+	s.reader.Arm()
+	if s.reader.Slow() {
+		p.startFetch(s)
 		return
 	}
-	// The end of the tip is read after arm, so that every later match wakes the subscription.
-	_, lastSeq := p.c.stream.Tip().Bounds()
 	v := p.out.view()
-	if !p.sendRead(s, v, noMatchBefore, s.reader.Read(v, p.limit(s))) {
-		return
-	}
-	s.idle = s.reader.Position() >= lastSeq
-	if !s.idle {
+	// The end of the tip is read after Arm, so that every later match wakes the subscription.
+	_, lastSeq := p.c.stream.Tip().Bounds()
+	if p.sendRead(s, v, s.reader.Read(v, p.limit(s))) && s.reader.Position() < lastSeq {
 		p.c.ready.push(s)
 	}
 }
 
-// starve handles a subscription without credit. If it had none at the last progress tick either, it
-// frees the decoded blocks of history that its reader holds.
-func (p *pump) starve(s *subscription) {
-	if s.starved {
-		s.reader.Rest()
-		return
-	}
-	s.starved, p.clock.unreported = true, true
-}
-
 // sendRead sends the result of a read: a DATA frame, or progress if nothing matched. It returns
 // false if the subscription has ended.
-func (p *pump) sendRead(s *subscription, v *tipstore.View, noMatchBefore uint64, err error) bool {
-	for err != nil && p.skipGone(s, noMatchBefore, err) {
-		err = s.reader.Read(v, p.limit(s))
-	}
+func (p *pump) sendRead(s *subscription, v *tipstore.View, err error) bool {
 	if err != nil {
 		p.out.giveBack(v)
 		p.end(s, wireErrorOr(err, wire.CodeInternal))
@@ -74,9 +56,6 @@ func (p *pump) sendRead(s *subscription, v *tipstore.View, noMatchBefore uint64,
 		p.sendData(s, v)
 	}
 	p.sendCaughtUp(s)
-	if s.reader.Position() > s.mark {
-		p.clock.unreported = true
-	}
 	return true
 }
 
@@ -84,7 +63,7 @@ func (p *pump) sendRead(s *subscription, v *tipstore.View, noMatchBefore uint64,
 func (p *pump) limit(s *subscription) tipstore.Limit {
 	l := tipstore.Limit{Bytes: int(min(int64(p.c.opts.Quantum), s.credit.Load()))}
 	if !s.caughtUp {
-		l.UpTo = s.head // not 0: if it were, CAUGHT_UP would have been sent
+		l.UpTo = s.reader.Head() // not 0: if it were, CAUGHT_UP would have been sent
 	}
 	return l
 }
@@ -94,11 +73,12 @@ func (p *pump) limit(s *subscription) tipstore.Limit {
 func (p *pump) sendData(s *subscription, v *tipstore.View) {
 	p.sendTopicNames(v)
 	header := wire.AppendDataHeader
-	if n := s.reader.Sources().History; n > s.fromHistory {
-		s.fromHistory, header = n, wire.AppendHistoryHeader
+	if s.reader.InHistory() {
+		header = wire.AppendHistoryHeader
 	}
 	p.out.own = header(p.out.own, s.id, s.prev, uint32(v.Count), v.Parts)
-	s.prev, s.mark, s.markedAt = v.Last, v.Last, p.now
+	s.prev, s.mark, s.marked = v.Last, v.Last, true
+	p.setIdle(s, false)
 	s.credit.Add(-int64(v.Bytes))
 	bytes := v.Bytes // addView may release v
 	m := p.c.metrics
@@ -134,30 +114,18 @@ func (p *pump) sendTopicNames(v *tipstore.View) {
 
 // sendCaughtUp adds CAUGHT_UP, once, when all matches up to head were sent.
 func (p *pump) sendCaughtUp(s *subscription) {
-	if s.caughtUp || s.reader.Position() < s.head {
+	if s.caughtUp || s.reader.Position() < s.reader.Head() {
 		return
 	}
 	s.caughtUp = true
-	p.out.own = wire.AppendSeq(p.out.own, wire.TCaughtUp, s.id, s.head)
-	p.c.metrics.frameOut[wire.TCaughtUp].Inc()
-}
-
-// sendProgress adds the position of a subscription without matches, at most once per
-// Options.Progress.
-func (p *pump) sendProgress(s *subscription) {
-	position := s.reader.Position()
-	if position <= s.mark || p.now.Sub(s.markedAt) < p.c.opts.Progress {
-		return
-	}
-	s.mark, s.markedAt = position, p.now
-	p.out.own = wire.AppendSeq(p.out.own, wire.TProgress, s.id, position)
-	p.c.metrics.frameOut[wire.TProgress].Inc()
+	p.sendSeq(wire.TCaughtUp, s.id, s.reader.Head())
 }
 
 // end closes a subscription and adds ENDED with the reason. Its id is free before the client can
 // see the frame.
 func (p *pump) end(s *subscription, e *wire.Error) {
 	s.ended = true
+	p.setIdle(s, false)
 	p.c.forget(s)
 	s.fetch.drop()
 	p.out.close(s.reader)

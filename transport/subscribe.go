@@ -39,23 +39,21 @@ func (c *conn) subscribe(f wire.Frame) error {
 		c.ended(f.ID, wireErrorOr(err, wire.CodeBadFilter))
 		return nil
 	}
-	ctx, stop := context.WithCancel(c.ctx)
-	s := &subscription{conn: c, id: f.ID, stopWait: stop}
+	s := &subscription{conn: c, id: f.ID}
 	s.credit.Store(int64(min(req.Credit, math.MaxInt64)))
 	if err := c.register(s); err != nil {
-		stop()
 		if errors.Is(err, errDuplicate) {
 			return protocolError("subscription %d is open already", f.ID)
 		}
 		c.ended(f.ID, WireError(err))
 		return nil
 	}
-	c.begin(ctx, s, &openRequest{
+	c.begin(s, openRequest{
 		ReaderOptions: stream.ReaderOptions{
 			Filters: filters,
 			Start:   req.Start,
 			Value:   req.Value,
-			Wake:    s.onMatch,
+			Wake:    s.wake,
 		},
 		prev:   req.Prev,
 		minSeq: req.MinSeq,
@@ -99,15 +97,14 @@ func (c *conn) register(s *subscription) error {
 
 // begin opens the reader at once if the node has applied minSeq, so that the subscription sees
 // everything that this connection publishes next. Otherwise a helper waits for minSeq.
-func (c *conn) begin(ctx context.Context, s *subscription, o *openRequest) {
+func (c *conn) begin(s *subscription, o openRequest) {
 	if o.minSeq <= c.stream.Machine().LastSeq() {
-		s.stopWait()
 		c.open(s, o)
 		return
 	}
+	ctx, cancel := context.WithTimeout(c.ctx, o.wait)
+	s.stopWait = cancel
 	c.helpers.Go(func() {
-		defer s.stopWait()
-		ctx, cancel := context.WithTimeout(ctx, o.wait)
 		defer cancel()
 		err := waitSeq(ctx, c.broker, o.minSeq, o.wait)
 		if err == nil {
@@ -125,7 +122,7 @@ func (c *conn) begin(ctx context.Context, s *subscription, o *openRequest) {
 // open opens the reader and hands the subscription to the pump. SUBSCRIBED is queued before the
 // subscription is ready. The pump takes the ready subscriptions before the replies, and writes the
 // replies first, so the client gets SUBSCRIBED before the first DATA.
-func (c *conn) open(s *subscription, o *openRequest) {
+func (c *conn) open(s *subscription, o openRequest) {
 	r, err := c.stream.OpenReader(o.ReaderOptions)
 	if err != nil {
 		c.forget(s)
@@ -134,8 +131,7 @@ func (c *conn) open(s *subscription, o *openRequest) {
 	}
 	oldest, _ := c.stream.Bounds()
 	answer := wire.Subscribed{Next: r.Next(), Head: r.Head(), Oldest: oldest}
-	s.reader, s.filters, s.head = r, o.Filters, r.Head()
-	s.prev, s.mark, s.markedAt = o.prev, answer.Next-1, time.Now()
+	s.reader, s.prev, s.mark, s.marked = r, o.prev, answer.Next-1, true
 	c.metrics.subsOpened.Inc()
 	c.metrics.subs.Inc()
 	c.reply(wire.TSubscribed, func(dst []byte) []byte {
@@ -152,7 +148,9 @@ func (c *conn) unsubscribe(f wire.Frame) error {
 	}
 	if s := c.subscription(f.ID); s != nil {
 		s.canceled.Store(true)
-		s.stopWait()
+		if s.stopWait != nil {
+			s.stopWait()
+		}
 		s.wake()
 	}
 	return nil
@@ -215,7 +213,6 @@ func (c *conn) closeSubscriptions() {
 	c.subs.Lock()
 	defer c.subs.Unlock()
 	for _, s := range c.subs.byID {
-		s.stopWait()
 		if s.opened.Load() {
 			s.fetch.drop()
 			s.reader.Close()

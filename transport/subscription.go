@@ -3,46 +3,39 @@ package transport
 import (
 	"context"
 	"sync/atomic"
-	"time"
 
 	"github.com/cantus-bus/cantus/cluster/stream"
-	"github.com/cantus-bus/cantus/internal/topic"
 )
 
 // subscription is a position in the stream from which one client reads.
 //
 // It sleeps outside the ready queue while it has nothing to send or no credit. These wake it: the
-// goroutine that applies entries, after Arm; credit; UNSUBSCRIBE; and the progress tick.
+// goroutine that applies entries, after Arm; credit; and UNSUBSCRIBE.
 type subscription struct {
 	conn *conn
 	id   uint32
 
-	credit   atomic.Int64 // bytes of records that the client accepts. One record may overdraw it
 	canceled atomic.Bool  // the client has sent UNSUBSCRIBE
 	queued   atomic.Bool  // in the ready queue
-	opened   atomic.Bool  // the fields below are set, and owned by the pump
-	// noMatchBefore is set by the first match after Arm, while the subscription is idle: no message
-	// below this seq has matched since it became idle. 0: nothing has matched yet.
-	noMatchBefore atomic.Uint64
-	// stopWait ends the wait for MinSeq. It is set before the subscription is in conn.subs.
+	opened   atomic.Bool  // the fields after stopWait are set, and owned by the pump
+	credit   atomic.Int64 // bytes of records that the client accepts. One record may overdraw it
+	// stopWait ends the wait for MinSeq. It is nil if there was none. Only the reading goroutine
+	// uses it.
 	stopWait context.CancelFunc
 
 	// Owned by the goroutine that opens the subscription, and by the pump once opened is true.
 
-	reader      *stream.Reader
-	filters     topic.Filters
-	head        uint64 // newest seq at opening. CAUGHT_UP follows the last match up to here
-	prev        uint64 // last match that the client has. 0: none
-	fromHistory uint64 // messages that reader had read from history when last checked
+	reader *stream.Reader
+	fetch  *fetch // nil: there is none
+	prev   uint64 // last match that the client has. 0: none
 	// mark is the last seq after which the client knows that it can resume.
 	// Invariant: prev <= mark <= reader.Position() once a message was delivered.
 	mark     uint64
-	markedAt time.Time // when mark was last set
-	caughtUp bool      // CAUGHT_UP was sent
-	idle     bool      // see idle.go
-	starved  bool      // had no credit when it was last served
-	ended    bool      // ENDED was sent. The reader is closed, or soon will be
-	fetch    fetch
+	marked   bool // mark was set since the last tick
+	caughtUp bool // CAUGHT_UP was sent
+	awake    bool // in pump.awake
+	idle     bool // its last frame was IDLE
+	ended    bool // ENDED was sent. The reader is closed, or soon will be
 }
 
 // wake puts the subscription into the ready queue of its connection. It never blocks, because the

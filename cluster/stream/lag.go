@@ -2,58 +2,30 @@ package stream
 
 import (
 	"sync"
-	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 )
-
-// place tells others how far a Reader is, without a lock. A reader that waits for its next match
-// is not behind, however old its last one is.
-type place struct {
-	// pending is the first seq that may have a match which the reader has not returned. 0: there is
-	// none.
-	pending atomic.Uint64
-	woken   atomic.Bool // the watch has reported a match since the last Arm
-}
-
-// matched is called when a match is applied. next is the first seq of its entry.
-func (p *place) matched(next uint64) {
-	p.woken.Store(true)
-	p.pending.CompareAndSwap(0, next)
-}
-
-// read is called after a read that has returned all matches up to position. end was the end of the
-// tip after the last Arm.
-func (p *place) read(position, end uint64) {
-	if position >= end {
-		p.pending.Store(0)
-		if !p.woken.Load() { // otherwise matched may have been called before pending was 0
-			return
-		}
-	}
-	p.pending.Store(position + 1)
-}
 
 // openReaders are the readers whose lag is measured: those that are woken for new messages. The
 // goroutine that applies entries never takes the lock.
 type openReaders struct {
 	mu   sync.Mutex
-	open map[*place]struct{}
+	open []*Reader // Invariant: open[i].slot is i
 }
 
-func (o *openReaders) add(p *place) {
+func (o *openReaders) add(r *Reader) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.open == nil {
-		o.open = make(map[*place]struct{})
-	}
-	o.open[p] = struct{}{}
+	r.slot, o.open = int32(len(o.open)), append(o.open, r)
 }
 
-func (o *openReaders) remove(p *place) {
+func (o *openReaders) remove(r *Reader) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	delete(o.open, p)
+	last := len(o.open) - 1
+	o.open[last].slot = r.slot
+	o.open[r.slot], o.open[last] = o.open[last], nil
+	o.open = o.open[:last]
 }
 
 // lagClasses are the classes by which readers are counted: each has the readers whose lag is below
@@ -68,15 +40,14 @@ var lagClasses = [...]struct {
 	{^uint64(0), "more"},
 }
 
-// count returns the number of readers in each class, and the largest lag. head is the newest seq.
+// count returns the number of readers in each class, and the largest lag. head is the newest seq. A
+// reader that waits for its next match is not behind, however old its last one is.
 func (o *openReaders) count(head uint64) (counts [len(lagClasses)]int, largest uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for p := range o.open {
-		lag := uint64(0)
-		if next := p.pending.Load(); next > 0 && next <= head {
-			lag = head + 1 - next
-		}
+	for _, r := range o.open {
+		position, _ := r.watch.Quiet(r.shown.Load())
+		lag := head - min(position, head)
 		largest = max(largest, lag)
 		class := 0
 		for lag >= lagClasses[class].limit {

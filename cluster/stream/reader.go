@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/cantus-bus/cantus/internal/topic"
@@ -34,32 +35,28 @@ type ReaderOptions struct {
 // tip. Only Sources shows the difference.
 type Reader struct {
 	stream  *Stream
-	matcher *topic.Matcher
+	filters topic.Filters
 	watch   *tipstore.Watch // nil: there is no Wake
-	place   place           // only if there is a watch
+	cursors *cursors        // nil until there is something to read, and after Rest
 
-	// Invariant: exactly one of tip and history is not nil. Its next record is the first match
-	// after position.
-	tip      *tipstore.Cursor
-	history  *subtree.Cursor
-	position uint64 // all matches from next to here were returned
+	position uint64        // all matches from next to here were returned
+	shown    atomic.Uint64 // position, for the metrics
 
-	head uint64 // newest seq at opening, constant
-	next uint64 // first seq that may be returned
+	head    uint64 // newest seq at opening, constant
+	next    uint64 // first seq that may be returned
+	sources Sources
 
-	// floating is true while the start is the oldest message kept, or a time, and nothing has been
-	// read. If the message at the start is dropped, the start moves to the oldest one that is kept.
-	floating bool
 	// startTime is a start time that no visible message has reached yet, or 0. While it is set,
 	// floating is true.
 	startTime int64
+	// floating is true while the start is the oldest message kept, or a time, and nothing has been
+	// read. If the message at the start is dropped, the start moves to the oldest one that is kept.
+	floating bool
 	// replaying is true while startTime cannot be found, because the log is being replayed. Until
 	// then next and position are lower bounds.
 	replaying bool
 
-	replayWait time.Duration // last wait for the replay. 0: history was read since then
-
-	sources Sources
+	slot int32 // in Stream.following, and guarded by its lock
 }
 
 // Sources counts the messages that a Reader got from history and from the tip.
@@ -71,18 +68,15 @@ func (s *Stream) OpenReader(o ReaderOptions) (*Reader, error) {
 	// The head is loaded before the start is found, so that a message that arrives in between
 	// counts as new and is not missed.
 	first, head := s.Bounds()
-	r := &Reader{stream: s, matcher: topic.NewMatcher(s.table, o.Filters), head: head}
+	r := &Reader{stream: s, filters: o.Filters, head: head}
 	if err := r.findStart(o, first); err != nil {
 		return nil, err
 	}
 	r.seek(r.next)
 	if o.Wake != nil {
-		r.place.pending.Store(r.position + 1)
-		r.watch = s.tip.NewWatch(o.Filters, func() {
-			r.place.matched(s.machine.LastSeq() + 1)
-			o.Wake()
-		})
-		s.following.add(&r.place)
+		r.shown.Store(r.position)
+		r.watch = s.tip.NewWatch(o.Filters, o.Wake)
+		s.following.add(r)
 	}
 	s.readers.Add(1)
 	return r, nil
@@ -166,12 +160,30 @@ func (r *Reader) Sources() Sources { return r.sources }
 // in the tip nor in history, or an error of package subtree if history cannot be read. After an
 // error the position has not changed.
 func (r *Reader) Read(v *tipstore.View, l tipstore.Limit) error {
-	_, end := r.stream.tip.Bounds()
+	r.SkipQuiet()
 	err := r.read(v, l)
-	if err == nil && r.watch != nil {
-		r.place.read(r.position, end)
+	for err != nil && isGone(err) {
+		// The ring may have turned over just now, without a match.
+		before := r.position
+		if r.SkipQuiet(); r.position == before {
+			break
+		}
+		err = r.read(v, l)
 	}
+	r.shown.Store(r.position)
 	return err
+}
+
+// SkipQuiet moves the reader past the messages that have come since Arm and do not match, without
+// reading them. It reports whether the reader waits: it has returned all matches up to what
+// Tip().Notified was before the call, and the next one will call Wake.
+func (r *Reader) SkipQuiet() (waiting bool) {
+	if r.watch == nil || r.startTime != 0 {
+		return false
+	}
+	upTo, waiting := r.watch.Quiet(r.position)
+	r.skipTo(upTo)
+	return waiting
 }
 
 func (r *Reader) read(v *tipstore.View, l tipstore.Limit) error {
@@ -207,8 +219,9 @@ func (r *Reader) read(v *tipstore.View, l tipstore.Limit) error {
 // waitForReplay waits longer with each call in a row, because the replay does not advance without a
 // majority.
 func (r *Reader) waitForReplay() {
-	r.replayWait = min(max(2*r.replayWait, minReplayWait), maxReplayWait)
-	time.Sleep(r.replayWait)
+	c := r.open()
+	c.replayWait = min(max(2*c.replayWait, minReplayWait), maxReplayWait)
+	time.Sleep(c.replayWait)
 }
 
 // Slow reports whether the next Read may wait for the disk, because it reads from history or looks
@@ -218,27 +231,32 @@ func (r *Reader) Slow() bool {
 	if r.replaying {
 		return true
 	}
-	if r.history != nil {
-		return !r.tipIsNear()
+	if r.InHistory() {
+		return !r.tipIsNear() && !r.hasAll(r.stream.newest())
 	}
-	first, _ := r.stream.tip.Bounds()
-	return r.position+1 < first && r.stream.inHistory(r.position+1)
+	first, last := r.stream.tip.Bounds()
+	return r.position+1 < first && r.stream.inHistory(r.position+1) && !r.hasAll(last)
 }
 
-// Rest frees decoded blocks of history, which the next Read may have to decode again. Call it when
-// the client does not accept messages for a while.
+// InHistory reports whether the messages of the last Read came from history.
+func (r *Reader) InHistory() bool { return r.cursors != nil && r.cursors.history != nil }
+
+// Rest frees all memory that the reader needs only while it reads, such as decoded blocks of
+// history. Call it when no Read is expected for a while.
 func (r *Reader) Rest() {
-	if r.history != nil {
-		r.history.Rest()
-	}
+	r.cursors.close()
+	r.cursors = nil
 }
 
 // Arm requests one call of Wake. Call Arm, then Read until there is nothing more, then sleep until
 // Wake is called: this misses no message. Arm does nothing if there is no Wake.
 func (r *Reader) Arm() {
-	if r.watch != nil {
-		r.place.woken.Store(false)
-		r.watch.Arm()
+	if r.watch == nil {
+		return
+	}
+	r.SkipQuiet() // so that the metrics see no lag while the watch forgets
+	if upTo := r.watch.Arm(r.position); r.startTime == 0 {
+		r.skipTo(upTo)
 	}
 }
 
@@ -247,8 +265,8 @@ func (r *Reader) Arm() {
 func (r *Reader) Close() {
 	if r.watch != nil {
 		r.watch.Close()
-		r.stream.following.remove(&r.place)
+		r.stream.following.remove(r)
 	}
-	r.closeCursors()
+	r.Rest()
 	r.stream.readers.Add(-1)
 }

@@ -1,10 +1,12 @@
 package stream
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
 	"github.com/cantus-bus/cantus/internal/bugs"
+	"github.com/cantus-bus/cantus/internal/topic"
 	"github.com/cantus-bus/cantus/subtree"
 	"github.com/cantus-bus/cantus/tipstore"
 )
@@ -20,36 +22,78 @@ const (
 	maxReplayWait = 100 * time.Millisecond
 )
 
+// cursors is what a Reader needs only while it reads.
+//
+// Invariant: at most one of tip and history is not nil. Its next record is the first match after
+// the reader's position.
+type cursors struct {
+	matcher *topic.Matcher
+	tip     *tipstore.Cursor
+	history *subtree.Cursor
+
+	replayWait time.Duration // last wait for the replay. 0: history was read since then
+}
+
+// open returns the reader's cursors, and creates them if it has rested.
+func (r *Reader) open() *cursors {
+	if r.cursors == nil {
+		r.cursors = &cursors{matcher: topic.NewMatcher(r.stream.table, r.filters)}
+	}
+	return r.cursors
+}
+
+// close closes the cursor that is open. c may be nil.
+func (c *cursors) close() {
+	if c == nil {
+		return
+	}
+	if c.tip != nil {
+		c.tip.Close()
+	}
+	if c.history != nil {
+		c.history.Close()
+	}
+	c.tip, c.history = nil, nil
+}
+
 // seek moves the reader, so that seq next is the first that it may return.
 func (r *Reader) seek(next uint64) {
 	r.position = max(next, 1) - 1
-	if first, _ := r.stream.tip.Bounds(); next < first && r.stream.inHistory(next) {
-		r.useHistory()
-		return
-	}
-	r.useTip()
+	r.cursors.close()
 }
 
-func (r *Reader) closeCursors() {
-	if r.tip != nil {
-		r.tip.Close()
+// skipTo moves the position forward to seq. There must be no match in between.
+func (r *Reader) skipTo(seq uint64) {
+	if seq <= r.position {
+		return
 	}
-	if r.history != nil {
-		r.history.Close()
+	r.position = seq
+	r.shown.Store(seq)
+	if c := r.cursors; c != nil && c.tip != nil {
+		c.tip.Skip(seq)
+	} else {
+		c.close()
 	}
-	r.tip, r.history = nil, nil
+}
+
+// hasAll reports whether it is known without a read that all matches up to a visible seq were
+// returned. The topic table counts all visible messages.
+func (r *Reader) hasAll(upTo uint64) bool {
+	return r.position >= upTo || r.open().matcher.NoneAfter(r.position)
 }
 
 // useTip makes the reader continue in the tip.
 func (r *Reader) useTip() {
-	r.closeCursors()
-	r.tip = r.stream.tip.NewCursor(r.matcher, r.position+1)
+	c := r.cursors
+	c.close()
+	c.tip = r.stream.tip.NewCursor(c.matcher, r.position+1)
 }
 
 // useHistory makes the reader continue in history.
 func (r *Reader) useHistory() {
-	r.closeCursors()
-	r.history = r.stream.history.store.NewCursor(r.matcher, r.position+1)
+	c := r.cursors
+	c.close()
+	c.history = r.stream.history.store.NewCursor(c.matcher, r.position+1)
 }
 
 // readNext reads from history until the tip is near, and then from the tip. If the tip has dropped
@@ -57,20 +101,33 @@ func (r *Reader) useHistory() {
 // so there is no gap between them. readNext returns a *tipstore.GoneError for messages that are no
 // longer retained, even if they are still on disk.
 func (r *Reader) readNext(v *tipstore.View, l tipstore.Limit) error {
+	first, last := r.stream.tip.Bounds()
+	if r.hasAll(last) {
+		r.skipTo(min(last, cmp.Or(l.UpTo, last)))
+		v.Borrow(tipstore.Records{Scanned: r.position})
+		return nil
+	}
 	if oldest := r.stream.machine.FirstSeq(); r.position+1 < oldest {
 		v.Release()
 		return &tipstore.GoneError{Wanted: r.position + 1, Oldest: oldest}
 	}
-	if r.history != nil && r.tipIsNear() {
+	c := r.open()
+	switch {
+	case c.history != nil && r.tipIsNear():
 		r.position += bugs.Fence
 		r.useTip()
+	case c.history != nil || c.tip != nil:
+	case r.position+1 < first && r.stream.inHistory(r.position+1):
+		r.useHistory()
+	default:
+		r.useTip()
 	}
-	if r.history != nil {
+	if c.history != nil {
 		return r.readHistory(v, l)
 	}
-	err := r.tip.Read(v, l)
+	err := c.tip.Read(v, l)
 	if err == nil {
-		r.position = max(r.position, r.tip.Position())
+		r.position = max(r.position, c.tip.Position())
 		r.sources.Tip += uint64(v.Count)
 		if h := r.stream.history; h != nil {
 			h.tipMessages.Add(uint64(v.Count))
@@ -104,7 +161,7 @@ func (r *Reader) readHistory(v *tipstore.View, l tipstore.Limit) error {
 	}
 	h := new(subtree.View)
 	limit := subtree.Limit{Bytes: l.Bytes, Count: l.Count, UpTo: last, Scan: l.Scan}
-	err := r.history.Read(h, limit)
+	err := r.cursors.history.Read(h, limit)
 	if errors.Is(err, subtree.ErrTableBehind) {
 		// The file has messages that the replay of the log has not reached yet.
 		r.waitForReplay()
@@ -114,8 +171,8 @@ func (r *Reader) readHistory(v *tipstore.View, l tipstore.Limit) error {
 	if err != nil {
 		return r.goneError(err)
 	}
-	r.replayWait = 0
-	r.position = max(r.position, r.history.Position())
+	r.cursors.replayWait = 0
+	r.position = max(r.position, r.cursors.history.Position())
 	r.sources.History += uint64(h.Count)
 	r.stream.history.historyMessages.Add(uint64(h.Count))
 	v.Borrow(tipstore.Records{

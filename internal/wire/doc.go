@@ -21,8 +21,10 @@ import (
 const (
 	// Version is the newest version of the protocol that this program supports, and MinVersion the
 	// oldest. HELLO holds a range of versions.
-	Version    = 2
+	Version    = 3
 	MinVersion = 1
+	// IdleVersion is the first version with IDLE, and with PROGRESS for a whole connection.
+	IdleVersion = 3
 
 	// HeaderSize is the size of a frame's header in bytes. DataHeaderSize is the size of everything
 	// before the records in a DATA frame.

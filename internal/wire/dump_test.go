@@ -118,7 +118,7 @@ func (d *dumper) answer(t Type) {
 	case TData:
 		d.fields("u64 prev", "u32 count", "u32 source")
 		d.Field(len(d.B)-d.At, "records, as drawn in internal/record")
-	case TProgress, TCaughtUp:
+	case TProgress, TCaughtUp, TIdle:
 		d.fields("u64 seq")
 	case TQuery:
 		d.fields("u8 kind", "u8 linearizable")
@@ -154,7 +154,7 @@ func TestGolden(t *testing.T) {
 		d.body(s.t)
 		return d.Printed(t)
 	})
-	for ty := THello; ty <= TAnswer; ty++ {
+	for ty := THello; ty <= TIdle; ty++ {
 		if !shown[ty] {
 			t.Errorf("no golden sample of a %s", ty)
 		}

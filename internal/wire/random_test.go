@@ -36,6 +36,7 @@ func generators() map[Type]*rapid.Generator[any] {
 		}),
 		TSubscribed: rapid.Make[Subscribed]().AsAny(),
 		TCredit:     rapid.Uint64().AsAny(),
+		TIdle:       rapid.Uint64().AsAny(),
 		TProgress:   rapid.Uint64().AsAny(),
 		TTopicNames: rapid.Custom(func(t *rapid.T) any {
 			return rapid.SliceOfN(rapid.Custom(func(t *rapid.T) TopicName {

@@ -63,8 +63,8 @@ func TestReaderRules(t *testing.T) {
 			b[HeaderSize] ^= 1
 		}), 0, CodeProtocol, "wrong checksum of a CREDIT of 24 bytes"},
 		{"type 0", end(begin(nil), 0, 0, 0), 0, CodeProtocol, "unknown frame type 0"},
-		{"type beyond the last", end(begin(nil), 0, TAnswer+1, 0), 0, CodeProtocol,
-			"unknown frame type 24"},
+		{"type beyond the last", end(begin(nil), 0, TIdle+1, 0), 0, CodeProtocol,
+			"unknown frame type 25"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -89,6 +89,7 @@ func samples() []sample {
 		{"topic-names", TTopicNames, 0, names, AppendTopicNames(nil, names)},
 		{"data", TData, 1, data,
 			append(AppendDataHeader(nil, 1, 54, 2, [][]byte{run[:half], run[half:]}), run...)},
+		{"idle", TIdle, 1, uint64(120), AppendSeq(nil, TIdle, 1, 120)},
 		{"progress", TProgress, 1, uint64(120), AppendSeq(nil, TProgress, 1, 120)},
 		{"caught-up", TCaughtUp, 1, uint64(99), AppendSeq(nil, TCaughtUp, 1, 99)},
 		{"unsubscribe", TUnsubscribe, 1, nil, AppendEmpty(nil, TUnsubscribe, 1)},
@@ -132,7 +133,7 @@ func decode(t Type, b []byte) (any, error) {
 		return DecodeTopicNames(b)
 	case TData:
 		return DecodeData(b)
-	case TProgress, TCaughtUp:
+	case TProgress, TCaughtUp, TIdle:
 		return DecodeSeq(b)
 	case TQuery:
 		return DecodeQuery(b)

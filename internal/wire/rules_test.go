@@ -261,7 +261,7 @@ func TestErrorTextIsAlwaysValid(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	for ty := THello; ty <= TAnswer; ty++ {
+	for ty := THello; ty <= TIdle; ty++ {
 		if s := ty.String(); s == "" || strings.HasPrefix(s, "TYPE") {
 			t.Fatalf("type %d is %q", ty, s)
 		}

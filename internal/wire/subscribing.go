@@ -102,14 +102,14 @@ func AppendCredit(dst []byte, id uint32, bytes uint64) []byte {
 // DecodeCredit decodes the body of CREDIT.
 func DecodeCredit(b []byte) (uint64, error) { return decodeU64("CREDIT", b) }
 
-// AppendSeq appends a PROGRESS frame (seq is safe to resume after) or a CAUGHT_UP frame (seq is the
-// head when the subscription was opened). Body: u64 seq.
+// AppendSeq appends a PROGRESS or IDLE frame (seq is safe to resume after) or a CAUGHT_UP frame
+// (seq is the head when the subscription was opened). Body: u64 seq.
 func AppendSeq(dst []byte, t Type, id uint32, seq uint64) []byte {
 	return end(le.AppendUint64(begin(dst), seq), len(dst), t, id)
 }
 
-// DecodeSeq decodes the body of PROGRESS or CAUGHT_UP.
-func DecodeSeq(b []byte) (uint64, error) { return decodeU64("PROGRESS or CAUGHT_UP", b) }
+// DecodeSeq decodes the body of PROGRESS, IDLE or CAUGHT_UP.
+func DecodeSeq(b []byte) (uint64, error) { return decodeU64("PROGRESS, IDLE or CAUGHT_UP", b) }
 
 func decodeU64(frame string, b []byte) (uint64, error) {
 	d := decoder{b: b}

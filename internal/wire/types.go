@@ -34,12 +34,14 @@ const (
 	TGoodbye                        // server: shutting down; the client should use another node
 	TQuery                          // client: asks for single messages
 	TAnswer                         // server: reply to QUERY
+	TIdle                           // server: a subscription follows PROGRESS with id 0
 )
 
 var typeNames = [...]string{
 	"", "HELLO", "WELCOME", "TOPOLOGY", "DEFINE_TOPICS", "OPEN_PRODUCER", "PRODUCER_OPENED",
 	"PUBLISH", "ACK", "SUBSCRIBE", "SUBSCRIBED", "CREDIT", "TOPIC_NAMES", "DATA", "PROGRESS",
 	"CAUGHT_UP", "UNSUBSCRIBE", "ENDED", "ERROR", "PING", "PONG", "GOODBYE", "QUERY", "ANSWER",
+	"IDLE",
 }
 
 // String returns the type's name in the specification.

@@ -19,13 +19,8 @@ import (
 	"github.com/cantus-bus/cantus/tipstore"
 )
 
-const (
-	// readBytes limits one read of an event stream.
-	readBytes = 256 << 10
-	// moveEvery is how often an event stream without matches moves its reader. Otherwise the ring
-	// would drop the messages at its position, and the stream would end with "gone".
-	moveEvery = time.Second
-)
+// readBytes limits one read of an event stream.
+const readBytes = 256 << 10
 
 // reconnectTime is how soon a browser reconnects after the end of a stream: usually after 3 to 5 s.
 const reconnectTime = 30 * time.Second
@@ -127,8 +122,6 @@ func (e *eventStream) run(ctx context.Context) {
 	}
 	heartbeat := time.NewTicker(e.server.opts.Heartbeat)
 	defer heartbeat.Stop()
-	move := time.NewTicker(min(moveEvery, e.server.opts.Heartbeat))
-	defer move.Stop()
 	for {
 		e.reader.Arm()
 		if ended := e.sendNew(ctx); ended {
@@ -136,7 +129,6 @@ func (e *eventStream) run(ctx context.Context) {
 		}
 		select {
 		case <-e.wake:
-		case <-move.C:
 		case <-heartbeat.C:
 			if e.sendProgress() != nil {
 				return
@@ -201,6 +193,7 @@ func (e *eventStream) sendCaughtUp() bool {
 // sendProgress sends the position after which the client can resume, or a comment if the position
 // has not changed.
 func (e *eventStream) sendProgress() error {
+	e.reader.SkipQuiet()
 	if pos := e.reader.Position(); pos > e.lastProgress {
 		e.lastProgress = pos
 		e.addEvent("progress", pos, e.mark(pos))
