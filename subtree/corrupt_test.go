@@ -35,7 +35,8 @@ func walk(t *testing.T, fs vfs.FS, s *stream) error {
 		errs = append(errs, err)
 	}
 	first, last := st.Windows()
-	errs = append(errs, st.Volumes(first, last, func(topic.ID, []TopicVolume) error { return nil }))
+	errs = append(errs, st.Volumes(first, last, s.partitions(),
+		func(topic.ID, []TopicVolume) error { return nil }))
 	if err := errors.Join(errs...); err != nil && len(st.Damaged()) == 0 {
 		t.Fatalf("%v, but nothing is listed as damaged", err)
 	}

@@ -31,9 +31,7 @@ type Cursor struct {
 	merge *merge
 	pos   chunkPos // in the group's chunks
 
-	candidates []topic.ID // all topics that match, ascending, unless tooMany
-	tooMany    bool       // there are more than maxCandidates
-	knownNodes int        // size of the topic table when candidates and tooMany were set
+	targets targets // of the filters
 }
 
 // merge reads one file for a cursor or a group.
@@ -69,7 +67,7 @@ func (c *Cursor) Position() uint64 { return c.reported }
 // pause.
 func (c *Cursor) Rest() {
 	c.leave()
-	c.merge = nil
+	c.merge, c.targets = nil, targets{}
 }
 
 // Close gives up the cursor's memory. Views stay valid.

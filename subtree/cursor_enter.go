@@ -2,15 +2,10 @@ package subtree
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/cantus-bus/cantus/internal/topic"
 	"github.com/cantus-bus/cantus/subtree/histfile"
 )
-
-// maxCandidates is the number of matching topics up to which a cursor looks up each of them in a
-// directory. If there are more it reads the whole directory and shows each topic to the matcher.
-const maxCandidates = 1024
 
 // enter prepares a merge to read a file from the cursor's position on.
 func (c *Cursor) enter(m *merge, f *file) error {
@@ -18,76 +13,68 @@ func (c *Cursor) enter(m *merge, f *file) error {
 	if int(f.Meta.MaxTopic) >= c.s.table.Nodes() {
 		return fmt.Errorf("subtree: read %s: topic %d: %w", f.Name, f.Meta.MaxTopic, ErrTableBehind)
 	}
-	if !c.m.Everything() {
-		c.findCandidates()
+	if int(f.Meta.MaxTopic) >= c.targets.nodes {
+		c.targets = findTargets(c.s.table, c.m.Filters(), c.s.maxListed)
 	}
-	parts := f.Partitions()
-	for i := range parts {
-		if err := c.addPartition(m, f, &parts[i]); err != nil {
-			return err
-		}
+	if err := c.addWhole(m, f); err != nil {
+		return err
 	}
+	if err := c.addPartial(m, f); err != nil {
+		return err
+	}
+	m.Topics = c.targets.topics
 	m.Begin(f.File, c.m, c.scanned+1)
 	m.scanned = c.scanned
 	return nil
 }
 
-// addPartition adds the records of a partition that may match.
-func (c *Cursor) addPartition(m *merge, f *file, p *histfile.Partition) error {
-	next := c.scanned + 1
-	part := c.s.table.Partition(p.Node())
-	if part == topic.NoPartition || c.s.table.PartitionNode(part) != p.Node() {
-		return &CorruptError{Op: "read", File: f.Name,
-			Rule: fmt.Sprintf("topic %d is not a partition of this stream", p.Node())}
+// addWhole adds the partitions of which all topics match. It goes through those of the filters or
+// those of the file, whichever are fewer.
+func (c *Cursor) addWhole(m *merge, f *file) error {
+	if c.targets.wide || len(c.targets.whole) > f.Partitions() {
+		return c.addCovered(m, f)
 	}
-	switch coverage := c.m.Coverage(part); {
-	case coverage == topic.CoverNone:
-		return nil
-	case coverage == topic.CoverAll:
-		m.AddPartition(p, next)
-		return nil
-	case c.tooMany:
-		return m.AddMatches(f.File, p, next, c.m)
+	for _, node := range c.targets.whole {
+		p, err := m.Partition(f.File, node)
+		if err != nil {
+			return err
+		}
+		if p != nil {
+			m.AddPartition(p, c.scanned+1)
+		}
 	}
-	ids := slices.DeleteFunc(slices.Clone(c.candidates), func(id topic.ID) bool {
-		return c.s.table.Partition(id) != part
+	return nil
+}
+
+// addCovered is addWhole by a pass over the partitions of the file.
+func (c *Cursor) addCovered(m *merge, f *file) error {
+	return m.EachPartition(f.File, c.scanned+1, f.Meta.LastSeq, func(p *histfile.Partition) error {
+		part := c.s.table.Partition(p.Node())
+		if part == topic.NoPartition || c.s.table.PartitionNode(part) != p.Node() {
+			return &CorruptError{Op: "read", File: f.Name,
+				Rule: fmt.Sprintf("topic %d is not a partition of this stream", p.Node())}
+		}
+		if c.m.Coverage(part) == topic.CoverAll {
+			m.AddPartition(p, c.scanned+1)
+		}
+		return nil
 	})
-	return m.AddTopics(f.File, p, next, ids)
 }
 
-// findCandidates lists the topics that match, unless there are too many. The topic table only
-// grows, so the list is right for all files whose topics the table knew at that time.
-func (c *Cursor) findCandidates() {
-	nodes := c.s.table.Nodes()
-	if nodes == c.knownNodes {
-		return
-	}
-	c.knownNodes, c.tooMany, c.candidates = nodes, false, c.candidates[:0]
-	for _, filter := range c.m.Filters() {
-		id, ok := c.s.table.Lookup(filter.Path())
-		if !ok {
-			continue
+// addPartial adds the matching topics of the partitions of which only some topics match.
+func (c *Cursor) addPartial(m *merge, f *file) error {
+	for _, t := range c.targets.partial {
+		p, err := m.Partition(f.File, t.node)
+		switch {
+		case p == nil:
+		case t.tooMany:
+			err = m.AddMatches(f.File, p, c.scanned+1, c.m)
+		default:
+			err = m.AddTopics(f.File, p, c.scanned+1, t.ids)
 		}
-		if !filter.Subtree() {
-			c.candidates = append(c.candidates, id)
-		} else if !c.addSubtree(id) {
-			c.tooMany, c.candidates = true, nil
-			return
+		if err != nil {
+			return err
 		}
 	}
-	slices.Sort(c.candidates)
-}
-
-// addSubtree adds a node and all nodes below it. It returns false if they are too many.
-func (c *Cursor) addSubtree(id topic.ID) bool {
-	c.candidates = append(c.candidates, id)
-	for i := len(c.candidates) - 1; i < len(c.candidates); i++ {
-		for child := range c.s.table.Children(c.candidates[i]) {
-			if len(c.candidates) >= maxCandidates {
-				return false
-			}
-			c.candidates = append(c.candidates, child)
-		}
-	}
-	return true
+	return nil
 }

@@ -39,6 +39,18 @@ func (s *Store) acquireAt(seq uint64) (*file, error) {
 	}
 }
 
+// openAhead opens the new file that holds a seq, if it has so many partitions that its first reader
+// would wait long for the check of the footer. That reader will meet any error again.
+func (s *Store) openAhead(seq uint64, partitions int) {
+	const many = 4096
+	if partitions < many {
+		return
+	}
+	if f, _ := s.acquireAt(seq); f != nil {
+		s.release(f)
+	}
+}
+
 // acquire opens a file and takes a reference. It returns nil if the file has left the manifest.
 func (s *Store) acquire(f *file) (*file, error) {
 	s.mu.Lock()

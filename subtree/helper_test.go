@@ -98,10 +98,17 @@ func (p hashPlan) StoreOf(name string) int {
 	return int(h.Sum32() % uint32(p.n))
 }
 
+// partitions returns the nodes of all partitions.
+func (s *stream) partitions() (nodes []topic.ID) {
+	for p := range topic.PartitionID(s.table.Partitions()) {
+		nodes = append(nodes, s.table.PartitionNode(p))
+	}
+	return nodes
+}
+
 // plans makes plans for most partitions of the table. Another salt gives other plans.
 func (s *stream) plans(salt int) (list []PartitionPlan) {
-	for p := range topic.PartitionID(s.table.Partitions()) {
-		node := s.table.PartitionNode(p)
+	for _, node := range s.partitions() {
 		if n := (int(node) + salt) % 5; n > 0 {
 			list = append(list, PartitionPlan{node, hashPlan{n, salt}})
 		}

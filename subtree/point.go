@@ -69,11 +69,14 @@ func (s *Store) lastIn(id topic.ID, upTo uint64) (rec record.Record, before uint
 	}
 	defer s.release(f)
 	before = f.Meta.FirstSeq - 1
-	part := f.Partition(s.table.PartitionNode(s.table.Partition(id)))
-	if part == nil || f.Meta.MaxTopic < id {
+	if f.Meta.MaxTopic < id {
 		return nil, before, nil
 	}
 	r := s.newReader()
+	part, err := r.Partition(f.File, s.table.PartitionNode(s.table.Partition(id)))
+	if part == nil {
+		return nil, before, s.noteDamage(f, err)
+	}
 	rec, err = r.LastOf(f.File, part, id, upTo)
 	return rec, before, s.noteDamage(f, err)
 }

@@ -340,7 +340,7 @@ func (m *machine) volumes(t *rapid.T) {
 		v := want[topicOf(rec)]
 		want[topicOf(rec)] = TopicVolume{topicOf(rec), v.Messages + 1, v.Bytes + uint64(len(rec))}
 	}
-	err := m.st.Volumes(files[from].FirstWindow, files[to].LastWindow,
+	err := m.st.Volumes(files[from].FirstWindow, files[to].LastWindow, m.s.partitions(),
 		func(p topic.ID, topics []TopicVolume) error {
 			for _, v := range topics {
 				if want[v.Topic] != v ||

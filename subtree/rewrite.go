@@ -107,6 +107,7 @@ func (s *Store) rewrite(ctx context.Context, g Generation, files []*file, l Limi
 	if meta, err = out.Finish(times); err != nil {
 		return err
 	}
+	defer s.openAhead(meta.FirstSeq, out.Partitions())
 	return s.addFile(meta, func() (from, to int, err error) {
 		// An Install may have replaced the files. If the new ones hold exactly the same windows,
 		// they hold the same messages.
@@ -142,7 +143,11 @@ func (r *rewriter) run(files []*file, plans []PartitionPlan) (times histfile.Tim
 	for _, p := range plans {
 		byNode[p.Partition] = p.Plan
 	}
-	for _, node := range partitionsOf(files) {
+	nodes, err := r.partitionsOf(files)
+	if err != nil {
+		return times, err
+	}
+	for _, node := range nodes {
 		if err := r.partition(files, node, byNode[node]); err != nil {
 			return times, err
 		}
@@ -184,16 +189,21 @@ func (s *Store) releaseAll(files []*file) {
 }
 
 // partitionsOf returns the nodes of the partitions that files have messages of, in order.
-func partitionsOf(files []*file) []topic.ID {
-	var list []topic.ID
+func (r *rewriter) partitionsOf(files []*file) (list []topic.ID, err error) {
+	seen := make([]bool, r.s.table.Nodes())
 	for _, f := range files {
-		parts := f.Partitions()
-		for i := range parts {
-			list = append(list, parts[i].Node())
+		err := r.merge.EachPartition(f.File, 0, f.Meta.LastSeq, func(p *histfile.Partition) error {
+			if !seen[p.Node()] {
+				seen[p.Node()], list = true, append(list, p.Node())
+			}
+			return nil
+		})
+		if err != nil {
+			return nil, r.s.noteDamage(f, err)
 		}
 	}
 	slices.Sort(list)
-	return slices.Compact(list)
+	return list, nil
 }
 
 // partition writes one partition: its records from the first file, then from the second, and so on.
@@ -202,13 +212,16 @@ func (r *rewriter) partition(files []*file, node topic.ID, plan Splitter) error 
 		return err
 	}
 	for _, f := range files {
-		part := f.Partition(node)
+		part, err := r.merge.Partition(f.File, node)
+		if err != nil {
+			return r.s.noteDamage(f, err)
+		}
 		if part == nil {
 			continue
 		}
 		r.merge.AddPartition(part, 0)
 		r.merge.Begin(f.File, nil, 0)
-		err := r.copyRecords()
+		err = r.copyRecords()
 		r.merge.Reset()
 		if err != nil {
 			return r.s.noteDamage(f, err)

@@ -32,6 +32,8 @@ type Store struct {
 	chunks  sync.Pool       // of *[]byte with maxChunk bytes each: for windows to be sealed
 	// spillBytes is for histfile.Create. Tests set it to a small value.
 	spillBytes int
+	// maxListed is for findTargets. Tests set it to a small value.
+	maxListed int
 
 	sealing   sync.Mutex // held during a Seal
 	rewriting sync.Mutex // held during a Rewrite
@@ -74,6 +76,8 @@ func Open(fs vfs.FS, dir string, t *topic.Table, o Options) (*Store, error) {
 		options: o,
 		cache:   histfile.NewCache(o.CacheBytes),
 		groups:  newGroups(o.SharedBytes),
+
+		maxListed: defaultMaxListed,
 	}
 	s.views.New = func() any { return new([]byte) }
 	s.mu.removing = make(map[string]bool)

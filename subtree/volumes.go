@@ -16,10 +16,10 @@ type TopicVolume struct {
 	Messages, Bytes uint64 // bytes of records with padding
 }
 
-// Volumes calls fn for each partition that has messages in a range of windows, in order of the
-// nodes, with the volumes of its topics in order of their ids. The slice is valid during the call.
+// Volumes calls fn for each of the given partitions that has messages in a range of windows, with
+// the volumes of its topics in order of their ids. The slice is valid during the call.
 // Volumes returns ErrOutOfOrder if the range does not cover whole files.
-func (s *Store) Volumes(firstWindow, lastWindow uint64,
+func (s *Store) Volumes(firstWindow, lastWindow uint64, partitions []topic.ID,
 	fn func(partition topic.ID, topics []TopicVolume) error) error {
 	files, err := s.openWindows(firstWindow, lastWindow)
 	if err != nil {
@@ -27,10 +27,13 @@ func (s *Store) Volumes(firstWindow, lastWindow uint64,
 	}
 	defer s.releaseAll(files)
 	r := histfile.Reader{Op: "read", Cache: s.cache}
-	for _, node := range partitionsOf(files) {
+	for _, node := range partitions {
 		list, err := s.partitionVolumes(&r, files, node)
 		if err != nil {
 			return err
+		}
+		if len(list) == 0 {
+			continue
 		}
 		if err := fn(node, list); err != nil {
 			return err
@@ -61,11 +64,14 @@ func (s *Store) partitionVolumes(
 ) ([]TopicVolume, error) {
 	var list []TopicVolume
 	for _, f := range files {
-		p := f.Partition(node)
+		p, err := r.Partition(f.File, node)
+		if err != nil {
+			return nil, s.noteDamage(f, err)
+		}
 		if p == nil {
 			continue
 		}
-		err := r.EachTopic(f.File, p, func(id topic.ID, messages, bytes uint64) {
+		err = r.EachTopic(f.File, p, func(id topic.ID, messages, bytes uint64) {
 			list = append(list, TopicVolume{id, messages, bytes})
 		})
 		if err != nil {

@@ -13,11 +13,11 @@ import (
 	"github.com/cantus-bus/cantus/subtree/histfile"
 )
 
-// The records of a window are kept in chunks of minChunk to maxChunk bytes, or of one larger
-// record.
+// The records of a window are kept in chunks of up to maxChunk bytes, or of one larger record.
+// The chunks of a partition double up to smallChunk bytes, and then grow slowly.
 const (
-	minChunk = 1 << 10
-	maxChunk = 256 << 10
+	smallChunk = 1 << 10
+	maxChunk   = 256 << 10
 )
 
 // windowRecords collects the records of a window by partition. Each record is copied to the end of
@@ -95,12 +95,12 @@ func (x *windowRecords) partition(id topic.PartitionID) *partitionRecords {
 	return x.partitions[id]
 }
 
-// add copies a record into the last chunk. A new chunk is an eighth as large as all chunks before
+// add copies a record into the last chunk. A large chunk is an eighth of all chunks before
 // it, so little memory is wasted.
 func (p *partitionRecords) add(rec []byte, spare *sync.Pool) {
 	n := len(p.chunks) - 1
 	if n < 0 || len(p.chunks[n])+len(rec) > cap(p.chunks[n]) {
-		size := max(len(rec), min(maxChunk, max(minChunk, p.bytes/8)))
+		size := max(len(rec), min(maxChunk, max(min(smallChunk, p.bytes), p.bytes/8)))
 		p.chunks = append(p.chunks, newChunk(size, spare))
 		n++
 	}

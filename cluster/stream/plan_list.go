@@ -27,7 +27,11 @@ func (s *Stream) Plans(name string) ([]report.PartitionStores, error) {
 		if len(gs) == 0 {
 			return list, nil
 		}
-		return s.storesOf(gs[len(gs)-1], func(_ topic.ID, stores int) bool { return stores > 1 })
+		var split []topic.ID
+		for _, p := range gs[len(gs)-1].Plans {
+			split = append(split, p.Partition)
+		}
+		return s.storesOf(gs[len(gs)-1], split)
 	}
 	if err := topic.Validate(name); err != nil {
 		return nil, err
@@ -37,7 +41,7 @@ func (s *Stream) Plans(name string) ([]report.PartitionStores, error) {
 		return list, nil
 	}
 	for _, g := range gs {
-		found, err := s.storesOf(g, func(id topic.ID, _ int) bool { return id == partition })
+		found, err := s.storesOf(g, []topic.ID{partition})
 		if err != nil {
 			return nil, err
 		}
@@ -46,15 +50,14 @@ func (s *Stream) Plans(name string) ([]report.PartitionStores, error) {
 	return list, nil
 }
 
-// storesOf returns the stores of a generation and their volumes, for the partitions
-// for which wanted returns true.
+// storesOf returns the stores of a generation and their volumes, for some partitions.
 func (s *Stream) storesOf(g fsm.Generation,
-	wanted func(partition topic.ID, stores int) bool) ([]report.PartitionStores, error) {
+	partitions []topic.ID) ([]report.PartitionStores, error) {
 	list := []report.PartitionStores{}
-	err := s.history.store.Volumes(g.FirstWindow, g.LastWindow,
+	err := s.history.store.Volumes(g.FirstWindow, g.LastWindow, partitions,
 		func(id topic.ID, topics []subtree.TopicVolume) error {
 			pl, err := planOf(g, id, s.table)
-			if err != nil || !wanted(id, pl.Len()) {
+			if err != nil {
 				return err
 			}
 			p := report.PartitionStores{

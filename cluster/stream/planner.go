@@ -168,12 +168,23 @@ func (p *planner) plan(w windowRange, previous *fsm.Generation) ([]fsm.Partition
 	return p.encode(r.Plans, bytes), nil
 }
 
-// volumes returns the volume of each topic, and the bytes of each partition by its node in the
-// topic table.
+// divisible returns the nodes of the partitions with more than one topic. Each of the others would
+// add one store to the budget and use it, so planning them would only cost time and memory.
+func (p *planner) divisible() (nodes []topic.ID) {
+	for part := range topic.PartitionID(p.table.Partitions()) {
+		if node := p.table.PartitionNode(part); p.table.TopicsBelow(node) > 1 {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+// volumes returns the volume of each topic of the divisible partitions, and the bytes of each such
+// partition by its node in the topic table.
 func (p *planner) volumes(
 	w windowRange) (list []plan.Volume, bytes map[topic.ID]uint64, err error) {
 	bytes = make(map[topic.ID]uint64)
-	err = p.store.Volumes(w.first, w.last,
+	err = p.store.Volumes(w.first, w.last, p.divisible(),
 		func(partition topic.ID, topics []subtree.TopicVolume) error {
 			for _, v := range topics {
 				bytes[partition] += v.Bytes

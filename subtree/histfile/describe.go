@@ -39,7 +39,7 @@ func Describe(fsys vfs.FS, dir, name string) (m Meta, err error) {
 	if err != nil {
 		return m, err
 	}
-	foot, err := f.decodeFooterAt(op, h, t, &m)
+	foot, err := f.indexFooter(op, h, t, &m)
 	if err != nil {
 		return m, err
 	}

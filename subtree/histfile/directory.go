@@ -123,10 +123,6 @@ type entries struct {
 	size    int // of the page
 }
 
-func newEntries(page []byte, row *pageRow, p *Partition) *entries {
-	return &entries{part: p, rest: page, topic: row.first, size: len(page)}
-}
-
 // next returns the next entry. It returns false at the end and after a fault.
 func (e *entries) next() (entry, bool) {
 	if len(e.rest) == 0 || e.fault != nil {

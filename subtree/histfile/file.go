@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"sync"
 
-	"github.com/cantus-bus/cantus/internal/topic"
 	"github.com/cantus-bus/cantus/internal/vfs"
 )
 
@@ -83,12 +82,8 @@ func (f *File) Close() error {
 // Handle returns the handle of the open file, for reading its bytes unchecked.
 func (f *File) Handle() vfs.File { return f.handle }
 
-// Partitions returns the partitions that the open file has messages of, in order of their nodes.
-// The caller must not change them.
-func (f *File) Partitions() []Partition { return f.foot.partitions }
-
-// Partition returns the partition with a node, or nil if the open file has no messages of it.
-func (f *File) Partition(node topic.ID) *Partition { return f.foot.partition(node) }
+// Partitions returns the number of partitions that the open file has messages of.
+func (f *File) Partitions() int { return int(f.foot.partitions) }
 
 // Times returns the times of the open file's messages. The caller must not change them.
 func (f *File) Times() *Times { return &f.foot.times }
@@ -167,7 +162,7 @@ func (f *File) readFooter(op string, h vfs.File) (*footer, error) {
 		return nil, f.corrupt(op, f.Meta.Size-tailSize+16,
 			"the footer's checksum is not the manifest's", nil)
 	}
-	foot, err := f.decodeFooterAt(op, h, t, &f.Meta)
+	foot, err := f.indexFooter(op, h, t, &f.Meta)
 	if err != nil {
 		return nil, err
 	}
@@ -191,20 +186,13 @@ func (f *File) readTail(op string, h vfs.File, fileSize int64) (tail, error) {
 	return t, nil
 }
 
-// decodeFooterAt reads and checks the footer that t names. m has the file's ranges.
-func (f *File) decodeFooterAt(op string, h vfs.File, t tail, m *Meta) (*footer, error) {
-	b := make([]byte, t.size)
-	if err := f.read(op, h, b, int64(t.offset)); err != nil {
-		return nil, err
+// prefetchRange prefetches the bytes between two offsets. It asks for them in pieces, because Linux
+// shortens large requests.
+func prefetchRange(h vfs.File, from, to uint64) {
+	const piece = 128 << 10
+	for ; from < to; from += piece {
+		h.Prefetch(int64(from), int64(min(piece, to-from)))
 	}
-	if checksum(b) != t.footerCRC {
-		return nil, f.corrupt(op, int64(t.offset), wrongFooterSum, nil)
-	}
-	foot, wrong := decodeFooter(b, m, t.offset)
-	if wrong != nil {
-		return nil, f.fault(op, t.offset, wrong)
-	}
-	return foot, nil
 }
 
 // read fills b with the bytes at an offset of h.

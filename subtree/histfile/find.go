@@ -11,11 +11,18 @@ import (
 // MessageAt returns a copy of the record with the given seq, which must be in the file's range. It
 // decodes up to one block of every section.
 func (r *Reader) MessageAt(f *File, seq uint64) (record.Record, error) {
-	for i := range f.foot.sections {
-		rec, err := r.messageIn(f, &f.foot.sections[i], seq)
-		if rec != nil || err != nil {
-			return rec, err
+	var rec record.Record
+	err := r.EachPartition(f, seq, seq, func(p *Partition) (err error) {
+		for i := 0; i < len(p.sections) && rec == nil && err == nil; i++ {
+			rec, err = r.messageIn(f, &p.sections[i], seq)
 		}
+		return err
+	})
+	if rec != nil {
+		return rec, nil
+	}
+	if err != nil {
+		return nil, err
 	}
 	return nil, f.corrupt(r.Op, 0, fmt.Sprintf("seq %d is missing", seq), nil)
 }
@@ -41,11 +48,12 @@ func (r *Reader) messageIn(f *File, sec *section, seq uint64) (record.Record, er
 func (r *Reader) lastMatch(
 	f *File, row *blockRow, match func(rec []byte) bool,
 ) (record.Record, error) {
-	raw, err := r.block(f, row, r.raw, false)
+	buf := getScratch()
+	defer scratch.Put(buf)
+	raw, err := r.block(f, row, buf[:], false)
 	if err != nil {
 		return nil, err
 	}
-	r.raw = raw
 	var found []byte
 	for ; len(raw) > 0; raw = raw[sizeOf(raw):] {
 		if match(raw) {

@@ -1,10 +1,6 @@
 package histfile
 
-import (
-	"sort"
-
-	"github.com/cantus-bus/cantus/internal/topic"
-)
+import "github.com/cantus-bus/cantus/internal/topic"
 
 // The footer:
 //
@@ -52,12 +48,12 @@ const (
 	wrongFooterSum = "wrong checksum of the footer"
 )
 
-type footer struct {
-	bytes      uint64
-	maxTopic   topic.ID
-	partitions []Partition
-	sections   []section // the partitions' sections are slices of it
-	times      Times
+// footerHead is the part of the footer that does not grow with the partitions.
+type footerHead struct {
+	bytes                uint64
+	maxTopic             topic.ID
+	partitions, sections uint32 // numbers of rows
+	times                Times
 }
 
 // Partition describes what a file holds of one partition.
@@ -84,23 +80,19 @@ type section struct {
 	table           uint64 // offset of the block table
 }
 
-func (f *footer) encode() []byte {
-	b := make([]byte, 0, footerHeadSize+len(f.partitions)*partitionRowSize+
-		len(f.sections)*sectionRowSize+len(f.times.samples)*sampleSize)
+// append appends the fields that stand before the rows.
+func (f *footerHead) append(b []byte) []byte {
 	b = le.AppendUint64(b, f.bytes)
 	b = le.AppendUint64(b, uint64(f.times.first))
 	b = le.AppendUint64(b, uint64(f.times.last))
 	b = le.AppendUint32(b, uint32(f.maxTopic))
-	b = le.AppendUint32(b, uint32(len(f.partitions)))
-	b = le.AppendUint32(b, uint32(len(f.sections)))
-	b = le.AppendUint32(b, uint32(len(f.times.samples)))
-	for i := range f.partitions {
-		b = f.partitions[i].append(b)
-	}
-	for i := range f.sections {
-		b = f.sections[i].append(b)
-	}
-	for _, s := range f.times.samples {
+	b = le.AppendUint32(b, f.partitions)
+	b = le.AppendUint32(b, f.sections)
+	return le.AppendUint32(b, uint32(len(f.times.samples)))
+}
+
+func (t *Times) appendSamples(b []byte) []byte {
+	for _, s := range t.samples {
 		b = le.AppendUint64(b, s.seq)
 		b = le.AppendUint64(b, uint64(s.time))
 	}
@@ -129,35 +121,26 @@ func (s *section) append(b []byte) []byte {
 	return b
 }
 
-// decodeFooter checks and decodes the footer at an offset of a file that m describes.
-func decodeFooter(b []byte, m *Meta, offset uint64) (*footer, *fault) {
+// decode checks and decodes the fields before the rows, in a footer of size bytes.
+func (f *footerHead) decode(b []byte, size uint64) *fault {
 	if len(b) < footerHeadSize {
-		return nil, &fault{0, "the footer is cut short"}
+		return &fault{0, "the footer is cut short"}
 	}
-	f := &footer{bytes: le.Uint64(b), maxTopic: topic.ID(le.Uint32(b[24:]))}
+	f.bytes, f.maxTopic = le.Uint64(b), topic.ID(le.Uint32(b[24:]))
 	f.times.first, f.times.last = int64(le.Uint64(b[8:])), int64(le.Uint64(b[16:]))
-	parts, secs := uint64(le.Uint32(b[28:])), uint64(le.Uint32(b[32:]))
-	samples := uint64(le.Uint32(b[36:]))
-	secAt := footerHeadSize + parts*partitionRowSize
-	sampleAt := secAt + secs*sectionRowSize
-	if sampleAt+samples*sampleSize != uint64(len(b)) {
-		return nil, &fault{28, "the footer's counts do not fit its size"}
+	f.partitions, f.sections = le.Uint32(b[28:]), le.Uint32(b[32:])
+	if f.sectionAt(f.sections)+uint64(le.Uint32(b[36:]))*sampleSize != size {
+		return &fault{28, "the footer's counts do not fit its size"}
 	}
-	f.sections = make([]section, secs)
-	for i := range f.sections {
-		at := secAt + uint64(i)*sectionRowSize
-		f.sections[i] = decodeSection(b[at:])
-		if rule := f.sections[i].validate(m, offset); rule != "" {
-			return nil, &fault{int64(at), rule}
-		}
-	}
-	if x := f.decodePartitions(b[footerHeadSize:secAt], offset); x != nil {
-		return nil, &fault{footerHeadSize + x.at, x.rule}
-	}
-	if x := f.times.decodeSamples(b[sampleAt:], m); x != nil {
-		return nil, &fault{int64(sampleAt) + x.at, x.rule}
-	}
-	return f, f.validateSums(m)
+	return nil
+}
+
+// partitionAt returns the offset of a partition row in the footer.
+func partitionAt(row uint32) uint64 { return footerHeadSize + uint64(row)*partitionRowSize }
+
+// sectionAt returns the offset of a section row in the footer.
+func (f *footerHead) sectionAt(row uint32) uint64 {
+	return partitionAt(f.partitions) + uint64(row)*sectionRowSize
 }
 
 func decodeSection(b []byte) section {
@@ -193,38 +176,19 @@ func (s *section) validate(m *Meta, footerAt uint64) string {
 	return ""
 }
 
-func (f *footer) decodePartitions(b []byte, footerAt uint64) *fault {
-	f.partitions = make([]Partition, len(b)/partitionRowSize)
-	rest := f.sections
-	for i := range f.partitions {
-		r, at := b[i*partitionRowSize:], int64(i*partitionRowSize)
-		n := uint64(le.Uint32(r[4:]))
-		if n == 0 || n > uint64(len(rest)) {
-			return &fault{at, "a partition's count of sections is wrong"}
-		}
-		p := Partition{
-			node:      topic.ID(le.Uint32(r)),
-			sections:  rest[:n:n],
-			directory: le.Uint64(r[8:]),
-			size:      le.Uint64(r[16:]),
-			pages:     le.Uint32(r[24:]),
-			tableCRC:  le.Uint32(r[28:]),
-			topics:    le.Uint32(r[32:]),
-			maxTopic:  f.maxTopic,
-		}
-		rest = rest[n:]
-		if i > 0 && p.node <= f.partitions[i-1].node {
-			return &fault{at, "partitions are not in order"}
-		}
-		if rule := p.validate(footerAt); rule != "" {
-			return &fault{at, rule}
-		}
-		f.partitions[i] = p
+// decodePartition decodes a partition row. Its sections are the first ones of rest.
+func decodePartition(b []byte, rest []section, maxTopic topic.ID) Partition {
+	n := le.Uint32(b[4:])
+	return Partition{
+		node:      topic.ID(le.Uint32(b)),
+		sections:  rest[:n:n],
+		directory: le.Uint64(b[8:]),
+		size:      le.Uint64(b[16:]),
+		pages:     le.Uint32(b[24:]),
+		tableCRC:  le.Uint32(b[28:]),
+		topics:    le.Uint32(b[32:]),
+		maxTopic:  maxTopic,
 	}
-	if len(rest) > 0 {
-		return &fault{0, "sections without a partition"}
-	}
-	return nil
 }
 
 // validate returns the rule that the partition breaks, or an empty string.
@@ -244,25 +208,4 @@ func (p *Partition) validate(footerAt uint64) string {
 		}
 	}
 	return ""
-}
-
-func (f *footer) validateSums(m *Meta) *fault {
-	var messages, bytes uint64
-	for i := range f.sections {
-		messages += f.sections[i].messages
-		bytes += f.sections[i].bytes
-	}
-	if messages != m.Messages() || bytes != f.bytes {
-		return &fault{0, "the sections do not add up to the file's messages and bytes"}
-	}
-	return nil
-}
-
-// partition returns the partition with a node, or nil.
-func (f *footer) partition(node topic.ID) *Partition {
-	i := sort.Search(len(f.partitions), func(i int) bool { return f.partitions[i].node >= node })
-	if i == len(f.partitions) || f.partitions[i].node != node {
-		return nil
-	}
-	return &f.partitions[i]
 }

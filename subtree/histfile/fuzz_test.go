@@ -70,8 +70,7 @@ func readFuzzed(t *testing.T, table *topic.Table, b []byte, m Meta) {
 		mergeFuzzed(t, table, f, topic.NewMatcher(table, filters))
 	}
 	_, _ = r.MessageAt(f, m.LastSeq)
-	for i := range f.Partitions() {
-		p := &f.Partitions()[i]
+	for _, p := range partitionsOf(t, f) {
 		_, _ = r.LastOf(f, p, topic.ID(table.Nodes()-1), m.LastSeq)
 		_ = r.EachTopic(f, p, func(topic.ID, uint64, uint64) {})
 	}
@@ -94,8 +93,7 @@ func mergeFuzzed(t *testing.T, table *topic.Table, f *File, m *topic.Matcher) {
 	}
 	for _, byTopic := range []bool{false, true} {
 		g := Merge{Reader: newReader(), Budget: 1 << 20}
-		for i := range f.Partitions() {
-			p := &f.Partitions()[i]
+		for _, p := range partitionsOf(t, f) {
 			var err error
 			switch {
 			case m.Everything():

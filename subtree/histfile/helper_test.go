@@ -151,3 +151,16 @@ func drain(g *Merge, limit int, each func()) (records []byte, err error) {
 		each()
 	}
 }
+
+func partitionsOf(t *testing.T, f *File) (list []*Partition) {
+	t.Helper()
+	r := newReader()
+	err := r.EachPartition(f, 0, end, func(p *Partition) error {
+		list = append(list, p)
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return list
+}

@@ -17,12 +17,15 @@ type Merge struct {
 	Reader
 	Budget int  // decoded bytes to hold at most; see minShare
 	Brief  bool // few records will be read: no blocks are prefetched
+	// Topics must have all topics that were added. Only these are shown to the matcher.
+	Topics Sieve
 
 	file     *File          // nil: Begin was not called
 	matcher  *topic.Matcher // nil: every record is wanted
 	next     uint64         // records below this seq are not wanted
 	consumed uint64         // seq of the last record consumed
 	sources  []source
+	small    smallSections
 	queue    queue // of the sources, by the next record that is not in the calendar
 	calendar calendar
 	held     int
@@ -35,14 +38,15 @@ type Merge struct {
 // added.
 func (m *Merge) Begin(f *File, matcher *topic.Matcher, next uint64) {
 	m.file, m.matcher, m.next, m.consumed = f, matcher, next, 0
-	m.queue.items = m.queue.items[:0]
+	m.queue.items = slices.Grow(m.queue.items[:0], len(m.sources)+len(m.small.list))
 	m.share = m.fairShare()
 	for i := range m.sources {
 		s := m.sources[i].sec
 		m.queue.items = append(m.queue.items, queued{max(s.first, next), uint32(i)})
 	}
+	m.beginSmall()
 	m.queue.init()
-	m.calendar.begin(m.interleaved())
+	m.calendar.begin(len(m.small.list) == 0 && m.interleaved())
 	m.prefetchFirst()
 }
 
@@ -84,6 +88,7 @@ func (m *Merge) Reset() {
 	clear(m.sources)
 	m.sources = m.sources[:0]
 	m.queue.items = m.queue.items[:0]
+	m.small = smallSections{raw: m.small.raw}
 	m.file = nil
 }
 
@@ -102,6 +107,12 @@ func (m *Merge) Head() (records []byte, bound uint64, err error) {
 		}
 		if key == end {
 			return nil, 0, nil
+		}
+		if m.smallIsFirst() {
+			if records, err = m.smallHead(); err != nil || len(records) > 0 {
+				return records, m.queue.second(), err
+			}
+			continue
 		}
 		s := &m.sources[m.queue.items[0].src]
 		switch {
@@ -144,6 +155,10 @@ func (m *Merge) Consume(n int, last uint64) {
 	m.consumed = last
 	if m.calendar.lowest() < m.key() {
 		m.calendar.pop()
+		return
+	}
+	if m.smallIsFirst() {
+		m.skipSmall(last + 1)
 		return
 	}
 	s := &m.sources[m.queue.items[0].src]

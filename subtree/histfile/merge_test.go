@@ -18,7 +18,7 @@ func TestSeqThereTwice(t *testing.T) {
 	for _, n := range []int{2, 5} { // without and with a calendar
 		g := Merge{Reader: newReader(), Budget: 1 << 20}
 		for range n {
-			g.AddPartition(&f.Partitions()[0], 1)
+			g.AddPartition(partitionsOf(t, f)[0], 1)
 		}
 		g.Begin(f, nil, 1)
 		if (g.calendar.slots != nil) != (n == 5) {
@@ -44,9 +44,8 @@ func TestMergeMemory(t *testing.T) {
 	want := bytes.Join(s.recs, nil)
 	for _, budget := range []int{1, 2 << 20, 8 << 20} {
 		g := Merge{Reader: newReader(), Budget: budget}
-		parts := f.Partitions()
-		for i := range parts {
-			g.AddPartition(&parts[i], 1)
+		for _, p := range partitionsOf(t, f) {
+			g.AddPartition(p, 1)
 		}
 		g.Begin(f, nil, 1)
 		most := 0
@@ -59,10 +58,8 @@ func TestMergeMemory(t *testing.T) {
 				t.Fatalf("sources hold %d bytes, counted are %d", held, g.held)
 			}
 			most = max(most, held)
-			if len(g.spare) > maxSpare || cap(g.raw) > 2*blockBytes ||
-				cap(g.stored) > 2*blockBytes {
-				t.Fatalf("%d spare buffers, scratch of %d and %d bytes", len(g.spare), cap(g.raw),
-					cap(g.stored))
+			if len(g.spare) > maxSpare {
+				t.Fatalf("%d spare buffers", len(g.spare))
 			}
 		})
 		if err != nil || !bytes.Equal(got, want) {

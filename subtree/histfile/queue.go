@@ -8,7 +8,7 @@ type queue struct {
 
 type queued struct {
 	key uint64 // the source's next seq, or a lower one
-	src uint32 // index in merge.sources
+	src uint32 // index in Merge.sources, continued by Merge.small.list
 }
 
 // end is a key above every seq.

@@ -1,6 +1,8 @@
 package histfile
 
 import (
+	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/cantus-bus/cantus/internal/topic"
@@ -12,17 +14,20 @@ type Totals struct {
 	Decoded atomic.Uint64 // bytes of records decompressed from them
 }
 
-// Reader reads parts of files. It reuses its memory and belongs to one goroutine. Files that are
-// given to its methods must be open and stay open during the call.
+// Reader reads parts of files. It belongs to one goroutine. Files that are given to its methods
+// must be open and stay open during the call.
 type Reader struct {
 	Op     string // for CorruptError.Op
 	Cache  *Cache
 	Totals *Totals // nil: this reader does not count there
 	Bytes  uint64  // read from files, not from the cache, plus decompressed from blocks
-
-	stored []byte // buffer for stored blocks
-	raw    []byte // buffer for decoded blocks
 }
+
+// scratch holds buffers for one block. They are borrowed for one call, so a reader that reads
+// little allocates none.
+var scratch = sync.Pool{New: func() any { return new([blockBytes]byte) }}
+
+func getScratch() *[blockBytes]byte { return scratch.Get().(*[blockBytes]byte) }
 
 // count adds bytes that were read and bytes that were decoded to the counters.
 func (r *Reader) count(stored, decoded uint64) {
@@ -103,13 +108,17 @@ func (r *Reader) seek(f *File, sec *section, seq uint64) (uint32, error) {
 // block reads a block, decodes it into raw, which grows if necessary, and returns it. It checks the
 // records unless they were checked before: then the checksum is enough.
 func (r *Reader) block(f *File, row *blockRow, raw []byte, checked bool) ([]byte, error) {
-	if cap(r.stored) < int(row.stored) {
-		r.stored = make([]byte, max(int(row.stored), blockBytes))
-	}
-	stored := r.stored[:row.stored]
+	buf := getScratch()
+	defer scratch.Put(buf)
+	stored := slices.Grow(buf[:0], int(row.stored))[:row.stored]
 	if err := f.read(r.Op, f.handle, stored, int64(row.offset)); err != nil {
 		return raw, err
 	}
+	return r.decode(f, row, stored, raw, checked)
+}
+
+// decode is block for stored bytes that were read already.
+func (r *Reader) decode(f *File, row *blockRow, stored, raw []byte, checked bool) ([]byte, error) {
 	if cap(raw) < int(row.raw) {
 		raw = make([]byte, row.raw)
 	}
@@ -122,9 +131,6 @@ func (r *Reader) block(f *File, row *blockRow, raw []byte, checked bool) ([]byte
 	if wrong != nil {
 		return raw[:0], f.fault(r.Op, row.offset, wrong)
 	}
-	if cap(r.stored) > 2*blockBytes {
-		r.stored = nil
-	}
 	return raw, nil
 }
 
@@ -132,7 +138,7 @@ func (r *Reader) block(f *File, row *blockRow, raw []byte, checked bool) ([]byte
 // if the directory is small.
 type directory struct {
 	rows  []pageRow
-	pages []byte // nil: pages are read one by one
+	pages []*indexedPage // nil: pages are read one by one
 }
 
 func (r *Reader) directory(f *File, p *Partition) (*directory, error) {
@@ -148,48 +154,45 @@ func (r *Reader) directory(f *File, p *Partition) (*directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &directory{}
-	if at == p.directory {
-		d.pages, b = b[:p.size], b[p.size:]
-	}
-	rows, wrong := decodePageTable(b, p)
+	rows, wrong := decodePageTable(b[tableAt-at:], p)
 	if wrong != nil {
 		return nil, f.fault(r.Op, tableAt, wrong)
 	}
-	d.rows = rows
-	if d.pages != nil {
-		for i := range rows {
-			row := &rows[i]
-			if checksum(d.pages[row.offset-p.directory:][:row.size]) != row.crc {
-				return nil, f.corrupt(r.Op, int64(row.offset), wrongPageSum, nil)
-			}
+	d := &directory{rows: rows}
+	for i := 0; p.size <= wholeDirectory && i < len(rows); i++ {
+		row := &rows[i]
+		page, wrong := indexPage(b[row.offset-at:][:row.size], row)
+		if wrong != nil {
+			return nil, f.fault(r.Op, row.offset, wrong)
 		}
+		d.pages, size = append(d.pages, page), size+page.indexBytes()
 	}
 	r.Cache.put(f, p.directory, d, size)
 	return d, nil
 }
 
 // page returns page i of a directory.
-func (r *Reader) page(f *File, p *Partition, d *directory, i int) ([]byte, error) {
+func (r *Reader) page(f *File, p *Partition, d *directory, i int) (*indexedPage, error) {
 	row := &d.rows[i]
 	if d.pages != nil {
-		return d.pages[row.offset-p.directory:][:row.size], nil
+		return d.pages[i], nil
 	}
 	// The cache key is the offset of the page's table row, because the offset of the first page is
 	// the key of the directory itself.
 	key := p.directory + p.size + uint64(i)*pageRowSize
 	if x, ok := r.Cache.get(f, key); ok {
-		return x.([]byte), nil
+		return x.(*indexedPage), nil
 	}
 	b, err := r.bytes(f, row.offset, int(row.size))
 	if err != nil {
 		return nil, err
 	}
-	if checksum(b) != row.crc {
-		return nil, f.corrupt(r.Op, int64(row.offset), wrongPageSum, nil)
+	page, wrong := indexPage(b, row)
+	if wrong != nil {
+		return nil, f.fault(r.Op, row.offset, wrong)
 	}
-	r.Cache.put(f, key, b, len(b))
-	return b, nil
+	r.Cache.put(f, key, page, len(b)+page.indexBytes())
+	return page, nil
 }
 
 // EachTopic calls fn with what a partition holds of each of its topics, in order of their ids.
@@ -206,36 +209,13 @@ func (r *Reader) eachEntry(f *File, p *Partition, fn func(entry)) error {
 		return err
 	}
 	for i := range d.rows {
-		err := r.eachInPage(f, p, d, i, func(e entry) bool {
-			fn(e)
-			return true
-		})
+		page, err := r.page(f, p, d, i)
 		if err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// eachInPage calls fn with the entries of page i until fn returns false.
-func (r *Reader) eachInPage(f *File, p *Partition, d *directory, i int, fn func(entry) bool) error {
-	page, err := r.page(f, p, d, i)
-	if err != nil {
-		return err
-	}
-	row := &d.rows[i]
-	es, n := newEntries(page, row, p), uint32(0)
-	for e, ok := es.next(); ok; e, ok = es.next() {
-		if !fn(e) {
-			return nil
+		if wrong := page.each(p, fn); wrong != nil {
+			return f.fault(r.Op, d.rows[i].offset, wrong)
 		}
-		n++
-	}
-	if es.fault == nil && n != row.entries {
-		es.fail(0, "a directory's page has another number of topics than its table says")
-	}
-	if es.fault != nil {
-		return f.fault(r.Op, row.offset, es.fault)
 	}
 	return nil
 }
@@ -257,20 +237,14 @@ func (r *Reader) eachEntryOf(f *File, p *Partition, ids []topic.ID, fn func(entr
 		for n < len(ids) && (i+1 == len(d.rows) || ids[n] < d.rows[i+1].first) {
 			n++
 		}
-		wanted := ids[:n]
-		ids = ids[n:]
-		err := r.eachInPage(f, p, d, i, func(e entry) bool {
-			for len(wanted) > 0 && wanted[0] < e.topic {
-				wanted = wanted[1:]
-			}
-			if len(wanted) > 0 && wanted[0] == e.topic {
-				fn(e)
-			}
-			return len(wanted) > 0
-		})
+		page, err := r.page(f, p, d, i)
 		if err != nil {
 			return err
 		}
+		if wrong := page.eachOf(p, ids[:n], fn); wrong != nil {
+			return f.fault(r.Op, d.rows[i].offset, wrong)
+		}
+		ids = ids[n:]
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"hash"
+	"hash/crc32"
 
 	"github.com/cantus-bus/cantus/internal/vfs"
 )
@@ -99,10 +100,9 @@ func (f *File) Scrub(pace func(bytes int) error) error {
 	if _, wrong := decodeHeader(b); wrong != nil {
 		return f.fault(op, 0, wrong)
 	}
-	for i := range f.foot.partitions {
-		if err := x.partition(&f.foot.partitions[i]); err != nil {
-			return err
-		}
+	r := Reader{Op: op}
+	if err := r.EachPartition(f, 0, end, x.partition); err != nil {
+		return err
 	}
 	if err := x.end(); err != nil {
 		return err
@@ -112,16 +112,20 @@ func (f *File) Scrub(pace func(bytes int) error) error {
 
 // end checks the footer and the tail.
 func (x *scanner) end() error {
-	at := x.at
-	b, err := x.next(x.f.Meta.Size - tailSize - at)
-	if err != nil {
-		return err
+	at, sum := x.at, uint32(0)
+	for tailAt := x.f.Meta.Size - tailSize; x.at != tailAt; {
+		b, err := x.next(min(scanBytes, tailAt-x.at))
+		if err != nil {
+			return err
+		}
+		sum = crc32.Update(sum, castagnoli, b)
 	}
-	if checksum(b) != x.f.Meta.FooterCRC {
+	if sum != x.f.Meta.FooterCRC {
 		return x.f.corrupt(x.op, at, wrongFooterSum, nil)
 	}
 	at = x.at
-	if b, err = x.next(tailSize); err != nil {
+	b, err := x.next(tailSize)
+	if err != nil {
 		return err
 	}
 	if _, wrong := decodeTail(b, x.f.Meta.Size); wrong != nil {

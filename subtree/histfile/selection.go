@@ -9,7 +9,11 @@ import (
 // AddPartition adds all records of a partition with seqs from next on.
 func (m *Merge) AddPartition(p *Partition, next uint64) {
 	for i := range p.sections {
-		if sec := &p.sections[i]; sec.last >= next {
+		switch sec := &p.sections[i]; {
+		case sec.last < next:
+		case len(m.sources) >= m.Budget/sourceBytes && sec.isSmall():
+			m.small.list = append(m.small.list, sec)
+		default:
 			m.sources = append(m.sources, source{sec: sec})
 		}
 	}

@@ -113,16 +113,20 @@ func (m *Merge) fill(s *source, row *blockRow) error {
 	if !s.filter && s.off == 0 && row.first >= m.next && int(row.raw) <= m.share {
 		return m.fillWhole(s, row)
 	}
-	raw, err := m.Reader.block(m.file, row, m.raw, s.off > 0)
+	buf := getScratch()
+	defer scratch.Put(buf)
+	raw, err := m.Reader.block(m.file, row, buf[:], s.off > 0)
 	if err != nil {
 		return err
 	}
-	m.raw = raw
-	m.take(s, m.share)
-	if cap(m.raw) > 2*blockBytes {
-		m.raw = nil
-	}
+	m.take(s, raw, m.share)
 	return nil
+}
+
+// wants reports whether a record passes the filters of the merge.
+func (m *Merge) wants(rec []byte) bool {
+	id := topicOf(rec)
+	return m.Topics.has(uint64(id)) && m.matcher.Match(id)
 }
 
 // fillWhole decodes a block right into the source's buffer.
@@ -139,16 +143,16 @@ func (m *Merge) fillWhole(s *source, row *blockRow) error {
 	return nil
 }
 
-// take copies wanted records from m.raw into the source's empty buffer, up to room bytes. A larger
+// take copies wanted records from raw into the source's empty buffer, up to room bytes. A larger
 // record is copied alone, if it is the merge's next record.
-func (m *Merge) take(s *source, room int) {
+func (m *Merge) take(s *source, raw []byte, room int) {
 	second := m.queue.second()
 	s.buf, s.pos = s.buf[:0], 0
 	off := int(s.off)
-	for off < len(m.raw) {
-		rec := m.raw[off:]
+	for off < len(raw) {
+		rec := raw[off:]
 		size, seq := sizeOf(rec), seqOf(rec)
-		if seq < m.next || s.filter && !m.matcher.Match(topicOf(rec)) {
+		if seq < m.next || s.filter && !m.wants(rec) {
 			off += size
 			continue
 		}
@@ -163,7 +167,11 @@ func (m *Merge) take(s *source, room int) {
 			}
 		}
 		if len(s.buf)+size > cap(s.buf) {
-			m.grow(s, max(size, min(room, len(m.raw)-off)))
+			more := len(raw) - off
+			if s.filter && len(m.spare) == 0 {
+				more = min(more, 4*(len(s.buf)+size)) // often few records match
+			}
+			m.grow(s, max(size, min(room, len(s.buf)+more)))
 		}
 		s.buf = append(s.buf, rec[:size]...)
 		off += size
@@ -172,7 +180,7 @@ func (m *Merge) take(s *source, room int) {
 		}
 	}
 	s.off = uint32(off)
-	if off == len(m.raw) {
+	if off == len(raw) {
 		s.block, s.off = s.block+1, 0
 	}
 	if len(s.buf) > 0 {

@@ -11,7 +11,7 @@ const defaultSpillBytes = 8 << 20
 // spill keeps the finished blocks of a partition with several stores until all of its messages were
 // added: the blocks of the stores are finished in turns, but stand one store after the other in the
 // file. What does not fit into memory goes to a temporary file. It needs no sync: after a crash it
-// is removed.
+// is removed. The rows of the footer wait for the end of the file in the same way.
 //
 // Invariant: a block at a position below size is in the file, any other is in mem.
 type spill struct {
@@ -63,6 +63,20 @@ func (s *spill) get(at uint64, size uint32) ([]byte, error) {
 	b := s.out[:size]
 	_, err := s.f.ReadAt(b, int64(at))
 	return b, err
+}
+
+// copyTo calls write with all bytes that were put, in order.
+func (s *spill) copyTo(write func([]byte) error) error {
+	for at := uint64(0); at < s.size; at += blockBytes {
+		b, err := s.get(at, uint32(min(blockBytes, s.size-at)))
+		if err != nil {
+			return err
+		}
+		if err := write(b); err != nil {
+			return err
+		}
+	}
+	return write(s.mem)
 }
 
 // reset removes all blocks.

@@ -3,11 +3,16 @@ package histfile
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"slices"
 
 	"github.com/cantus-bus/cantus/internal/topic"
 	"github.com/cantus-bus/cantus/internal/vfs"
 )
+
+// maxReusedTopics is the size up to which a Writer reuses its map of topics. Clearing a map takes
+// as long as its largest size did, for each of the small partitions that may follow.
+const maxReusedTopics = 256
 
 // Splitter assigns the topics of a partition to stores. It must be a pure function, the same on
 // every node.
@@ -24,12 +29,15 @@ type Splitter interface {
 // then EndPartition. Call Finish at the end, or Abort at any time before. A Writer reuses its
 // memory from partition to partition.
 type Writer struct {
-	fs     vfs.FS
-	path   string // final
-	out    output
-	meta   Meta
-	footer footer
-	table  *topic.Table
+	fs    vfs.FS
+	path  string // final
+	out   output
+	meta  Meta
+	table *topic.Table
+
+	footer footerHead
+	// The encoded rows of the footer, for the partitions that have ended.
+	partitionRows, sectionRows spill
 
 	// The open partition.
 	node   topic.ID
@@ -45,7 +53,7 @@ type Writer struct {
 }
 
 // Create begins a file. m must have kind, number and ranges. spillBytes bounds the compressed
-// blocks that wait in memory; 0 means 8 MiB.
+// blocks that wait in memory, and each kind of rows of the footer; 0 means 8 MiB.
 func Create(fsys vfs.FS, path string, m Meta, t *topic.Table, spillBytes int) (*Writer, error) {
 	f, err := fsys.Create(path + vfs.TempSuffix)
 	if err != nil {
@@ -54,14 +62,19 @@ func Create(fsys vfs.FS, path string, m Meta, t *topic.Table, spillBytes int) (*
 	if spillBytes == 0 {
 		spillBytes = defaultSpillBytes
 	}
+	newSpill := func(suffix string) spill {
+		return spill{fs: fsys, path: path + suffix + vfs.TempSuffix, limit: spillBytes}
+	}
 	w := &Writer{
-		fs:      fsys,
-		path:    path,
-		out:     newOutput(f),
-		meta:    m,
-		table:   t,
-		spill:   spill{fs: fsys, path: path + ".spill" + vfs.TempSuffix, limit: spillBytes},
-		byTopic: make(map[topic.ID]int32),
+		fs:            fsys,
+		path:          path,
+		out:           newOutput(f),
+		meta:          m,
+		table:         t,
+		spill:         newSpill(".spill"),
+		partitionRows: newSpill(".partitions"),
+		sectionRows:   newSpill(".sections"),
+		byTopic:       make(map[topic.ID]int32),
 	}
 	if err := w.out.write(encodeHeader(&m)); err != nil {
 		w.Abort()
@@ -73,7 +86,7 @@ func Create(fsys vfs.FS, path string, m Meta, t *topic.Table, spillBytes int) (*
 // Finish writes footer and tail and syncs the file, which keeps its temporary name. It returns the
 // complete description. After an error the file is removed.
 func (w *Writer) Finish(times Times) (Meta, error) {
-	w.spill.close()
+	defer w.closeSpills()
 	w.footer.times = times
 	crc, err := w.writeEnd()
 	if err != nil {
@@ -94,9 +107,8 @@ func (w *Writer) Finish(times Times) (Meta, error) {
 
 // writeEnd writes footer and tail, syncs the file and returns the footer's checksum.
 func (w *Writer) writeEnd() (crc uint32, err error) {
-	foot := w.footer.encode()
-	t := tail{offset: w.out.off, size: uint64(len(foot)), footerCRC: checksum(foot)}
-	if err := w.out.write(foot); err != nil {
+	t, err := w.writeFooter()
+	if err != nil {
 		return 0, err
 	}
 	if err := w.out.write(t.encode()); err != nil {
@@ -108,12 +120,42 @@ func (w *Writer) writeEnd() (crc uint32, err error) {
 	return t.footerCRC, w.out.f.Sync()
 }
 
+// writeFooter writes the footer and returns the tail that names it.
+func (w *Writer) writeFooter() (tail, error) {
+	t := tail{offset: w.out.off}
+	write := func(b []byte) error {
+		t.size += uint64(len(b))
+		t.footerCRC = crc32.Update(t.footerCRC, castagnoli, b)
+		return w.out.write(b)
+	}
+	if err := write(w.footer.append(nil)); err != nil {
+		return t, err
+	}
+	if err := w.partitionRows.copyTo(write); err != nil {
+		return t, err
+	}
+	if err := w.sectionRows.copyTo(write); err != nil {
+		return t, err
+	}
+	err := write(w.footer.times.appendSamples(nil))
+	return t, err
+}
+
 // Abort closes and removes the file.
 func (w *Writer) Abort() {
-	w.spill.close()
+	w.closeSpills()
 	_ = w.out.f.Close()
 	_ = w.fs.Remove(w.path + vfs.TempSuffix)
 }
+
+func (w *Writer) closeSpills() {
+	w.spill.close()
+	w.partitionRows.close()
+	w.sectionRows.close()
+}
+
+// Partitions returns the number of partitions that were written.
+func (w *Writer) Partitions() int { return int(w.footer.partitions) }
 
 // BeginPartition begins the partition with a node. s splits it into stores; nil means one store.
 func (w *Writer) BeginPartition(node topic.ID, s Splitter) error {
@@ -128,6 +170,9 @@ func (w *Writer) BeginPartition(node topic.ID, s Splitter) error {
 	w.stores = slices.Grow(w.stores[:0], n)[:n]
 	for i := range w.stores {
 		w.stores[i].reset()
+	}
+	if len(w.byTopic) > maxReusedTopics {
+		w.byTopic = make(map[topic.ID]int32)
 	}
 	clear(w.byTopic)
 	w.topics = w.topics[:0]
@@ -226,9 +271,22 @@ func (w *Writer) EndPartition() error {
 	if err := w.writeDirectory(&part, sectionOf); err != nil {
 		return err
 	}
-	w.footer.partitions = append(w.footer.partitions, part)
-	w.footer.sections = append(w.footer.sections, part.sections...)
-	return nil
+	return w.addRows(&part)
+}
+
+// addRows adds a partition and its sections to the footer.
+func (w *Writer) addRows(part *Partition) error {
+	w.footer.partitions++
+	w.footer.sections += uint32(len(part.sections))
+	w.scratch = part.append(w.scratch[:0])
+	for i := range part.sections {
+		w.scratch = part.sections[i].append(w.scratch)
+	}
+	if _, err := w.partitionRows.put(w.scratch[:partitionRowSize]); err != nil {
+		return err
+	}
+	_, err := w.sectionRows.put(w.scratch[partitionRowSize:])
+	return err
 }
 
 // unspill writes the blocks of a section to the file, if they are not there already, and sets the

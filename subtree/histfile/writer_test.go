@@ -12,7 +12,7 @@ func TestBlocksAreFull(t *testing.T) {
 	s := newStream()
 	s.addMany(t, 1, 4000, 500)
 	f := s.write(t, vfs.NewMem(), s.window(), nil)
-	r, sec := newReader(), &f.foot.sections[0]
+	r, sec := newReader(), &partitionsOf(t, f)[0].sections[0]
 	if sec.blocks < 50 {
 		t.Errorf("%d blocks", sec.blocks)
 	}

@@ -1,0 +1,46 @@
+package histfile
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/cantus-bus/cantus/internal/must"
+	"github.com/cantus-bus/cantus/internal/vfs"
+)
+
+// flipped is a file in which one bit has changed.
+type flipped struct {
+	vfs.File
+	at int64
+}
+
+func (f flipped) ReadAt(b []byte, at int64) (int, error) {
+	n, err := f.File.ReadAt(b, at)
+	if i := f.at - at; i >= 0 && i < int64(n) {
+		b[i] ^= 1
+	}
+	return n, err
+}
+
+// TestFooterDamagedAfterOpen: rows that are read again are checked again.
+func TestFooterDamagedAfterOpen(t *testing.T) {
+	const row = heldPages * footerPageRows
+	s := newStream()
+	for i := range row + 1 {
+		s.add(t, fmt.Sprint("p/", i), nil)
+	}
+	f := s.write(t, vfs.NewMem(), s.window(), nil)
+	must.Do(t, f.Scrub(nil))
+	intact := f.handle
+	for from, size := range map[uint64]uint64{partitionAt(row): partitionRowSize,
+		f.foot.sectionAt(row): sectionRowSize} {
+		for i := range size {
+			f.handle = flipped{intact, int64(f.foot.offset + from + i)}
+			r := newReader()
+			if _, err := r.Partition(f, topicOf(s.recs[row])); !errors.Is(err, ErrCorrupt) {
+				t.Errorf("byte %d of the footer: %v", from+i, err)
+			}
+		}
+	}
+}
