@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/cantus-bus/cantus/internal/branch"
@@ -67,35 +68,58 @@ func (c *Client) GetAll(ctx context.Context, filters []string,
 			yield(Message{}, &Error{Op: op, Code: CodeBadFilter, Cause: err})
 			return
 		}
-		q := newQuery(wire.QueryLastEach, options)
-		q.Filters = filters
-		for {
-			a, err := c.ask(ctx, op, q)
-			if err != nil {
-				yield(Message{}, err)
-				return
-			}
-			// the next pages must come from the same snapshot, whichever node sends them
-			q.asOf = positionIn(a.stream, a.Seq)
-			if q.snapshot != nil {
-				*q.snapshot = q.asOf
-			}
-			for m := range a.messages() {
-				if !yield(m, nil) {
-					return
-				}
-			}
-			if a.Next == 0 {
-				return
-			}
-			if a.Next <= q.After {
-				yield(Message{}, &Error{Op: op, Code: CodeProtocol, Message: fmt.Sprintf(
-					"the page after %d continues after %d", q.After, a.Next)})
-				return
-			}
-			q.After, q.Linearizable = a.Next, false
+		q := newQuery(wire.QueryLastBySeq, options)
+		q.Filters, q.Bytes = filters, pageBytes
+		if err := c.getPages(ctx, op, q, yield); err != nil {
+			yield(Message{}, err)
 		}
 	}
+}
+
+// pageBytes is the size of the pages that GetAll asks for.
+const pageBytes = 512 << 10
+
+// getPages yields the messages of all pages. It fetches the next page while it yields those of one.
+func (c *Client) getPages(ctx context.Context, op string, q *query,
+	yield func(Message, error) bool) error {
+	next, err := c.ask(ctx, op, q)
+	if err != nil {
+		return err
+	}
+	// the next pages must come from the same snapshot, whichever node sends them
+	q.asOf, q.Linearizable = positionIn(next.stream, next.Seq), false
+	if q.snapshot != nil {
+		*q.snapshot = q.asOf
+	}
+	var fetching sync.WaitGroup // its goroutine owns q, next and err
+	defer fetching.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	for ; err == nil; fetching.Wait() {
+		page, done := next, q.done
+		if page.Next != 0 {
+			fetching.Go(func() { next, err = c.askAfter(ctx, op, q, page.Next) })
+		}
+		for m := range page.messages() {
+			if m.Seq > done && !yield(m, nil) {
+				return nil
+			}
+		}
+		if page.Next == 0 {
+			return nil
+		}
+	}
+	return err
+}
+
+// askAfter asks for the next page.
+func (c *Client) askAfter(ctx context.Context, op string, q *query, after uint64) (answer, error) {
+	if after <= q.After {
+		return answer{}, &Error{Op: op, Code: CodeProtocol,
+			Message: fmt.Sprintf("the page after %d continues after %d", q.After, after)}
+	}
+	q.After = after
+	return c.ask(ctx, op, q)
 }
 
 // query is a query together with the caller's positions. They are checked against the stream of
@@ -103,6 +127,15 @@ func (c *Client) GetAll(ctx context.Context, filters []string,
 type query struct {
 	wire.Query
 	getOptions
+	done uint64 // messages up to this seq came in pages of another kind: see fit
+}
+
+// fit changes the query for a node that cannot order pages by seq. The snapshot is then read again
+// from its beginning, by topic, and the caller skips the messages that it has had.
+func (q *query) fit(version uint16) {
+	if q.Kind == wire.QueryLastBySeq && version < wire.LastBySeqVersion {
+		q.Kind, q.done, q.After = wire.QueryLastEach, q.After, 0
+	}
 }
 
 // newQuery returns a query with the caller's options.
@@ -184,6 +217,7 @@ func (c *Client) ask(ctx context.Context, op string, q *query) (answer, error) {
 		if err := q.bind(op, cn.lineage()); err != nil {
 			return cn.sayWhy(ctx, err)
 		}
+		q.fit(cn.version)
 		a.stream = cn.stream.Load()
 		a.Answer, err = cn.query(ctx, op, &q.Query)
 		return err

@@ -1,10 +1,15 @@
 package client_test
 
 import (
+	"context"
 	"fmt"
+	"net"
+	"sync/atomic"
 	"testing"
 
+	"github.com/cantus-bus/cantus/client"
 	"github.com/cantus-bus/cantus/client/fake"
+	"github.com/cantus-bus/cantus/internal/wire"
 )
 
 // TestGetAllWithoutOptions reads more than one page.
@@ -22,5 +27,58 @@ func TestGetAllWithoutOptions(t *testing.T) {
 	}
 	if len(seen) != n {
 		t.Errorf("%d topics, want %d", len(seen), n)
+	}
+}
+
+// version2Conn replaces the HELLO of a connection, so that the server speaks version 2.
+type version2Conn struct {
+	net.Conn
+	greeted bool
+}
+
+func (c *version2Conn) Write(b []byte) (int, error) {
+	if c.greeted {
+		return c.Conn.Write(b)
+	}
+	c.greeted = true
+	_, err := c.Conn.Write(wire.AppendHello(nil, &wire.Hello{MinVersion: 2, MaxVersion: 2}))
+	return len(b), err
+}
+
+// TestGetAllAcrossVersions continues on a node that has no pages by seq, and then on one that has.
+func TestGetAllAcrossVersions(t *testing.T) {
+	var old atomic.Bool
+	r := newRig(t, fake.Options{Nodes: 1}, func(o *client.Options) {
+		dial := o.Dial
+		o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			c, err := dial(ctx, addr)
+			if err == nil && old.Load() {
+				c = &version2Conn{Conn: c}
+			}
+			return c, err
+		}
+	})
+	const n = 50
+	want := map[string]uint64{}
+	for i := range n + n/2 {
+		name := fmt.Sprint("t/", i*(1+i/n*6)%n)
+		seq, err := r.b.Publish(name, make([]byte, 100<<10))
+		r.must(err)
+		want[name] = seq
+	}
+	last, ordered := uint64(0), true
+	for m, err := range r.c.GetAll(r.ctx, []string{"t/**"}) {
+		r.must(err)
+		if want[m.Topic] != m.Seq {
+			t.Fatalf("%s has seq %d, want %d", m.Topic, m.Seq, want[m.Topic])
+		}
+		last, ordered = m.Seq, ordered && m.Seq > last
+		if delete(want, m.Topic); len(want) == n-1 || len(want) == n/2 {
+			old.Store(!old.Load())
+			r.b.DropConns(0)
+		}
+	}
+	if len(want) > 0 || ordered {
+		t.Errorf("missing: %v; all pages were by seq: %t", want, ordered)
 	}
 }

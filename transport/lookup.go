@@ -31,8 +31,8 @@ func Lookup(ctx context.Context, b Broker, q *wire.Query) (stream.LastPage, erro
 	return page, nil
 }
 
-// checkFilters checks the topic or the filters of a query. It returns the filters of a
-// QueryLastEach.
+// checkFilters checks the topic or the filters of a query. It returns the filters of a query with
+// pages.
 func checkFilters(q *wire.Query) (topic.Filters, error) {
 	switch q.Kind {
 	case wire.QueryMessage:
@@ -88,13 +88,14 @@ func waitSeq(ctx context.Context, b Broker, seq uint64, wait time.Duration) erro
 
 func read(ctx context.Context, s *stream.Stream, q *wire.Query,
 	filters topic.Filters) (stream.LastPage, error) {
-	if q.Kind == wire.QueryLastEach {
+	if q.Kind.Paged() {
 		return s.LastEach(ctx, stream.LastQuery{
 			Filters: filters,
 			Seq:     q.Seq,
 			After:   q.After,
-			Count:   int(min(q.Count, stream.MaxLastCount)),
+			Count:   int(min(q.Count, wire.MaxAnswerCount)),
 			Bytes:   int(min(q.Bytes, maxAnswer)),
+			BySeq:   q.Kind == wire.QueryLastBySeq,
 		})
 	}
 	var m stream.Message

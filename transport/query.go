@@ -1,6 +1,8 @@
 package transport
 
 import (
+	"sync"
+
 	"github.com/cantus-bus/cantus/cluster/stream"
 	"github.com/cantus-bus/cantus/internal/record"
 	"github.com/cantus-bus/cantus/internal/wire"
@@ -23,6 +25,8 @@ func (c *conn) query(f wire.Frame) error {
 	case err != nil:
 		c.replyError(f.ID, wireErrorOr(err, wire.CodeBadFilter))
 		return nil
+	case q.Kind == wire.QueryLastBySeq && c.version < wire.LastBySeqVersion:
+		return protocolError("QUERY: kind %d is not part of version %d", q.Kind, c.version)
 	case c.draining.Load():
 		c.replyError(f.ID, shuttingDown())
 		return nil
@@ -51,14 +55,21 @@ func (c *conn) answer(request uint32, q *wire.Query) {
 		return
 	}
 	answer := newAnswer(&page)
+	defer answers.Put(answer)
 	c.metrics.queried.Add(float64(len(page.Messages)))
 	c.replyAndEnd(&c.queries, wire.TAnswer, func(dst []byte) []byte {
 		return wire.AppendAnswer(dst, request, answer)
 	})
 }
 
+// answers holds free *wire.Answer values, for their memory.
+var answers = sync.Pool{New: func() any { return new(wire.Answer) }}
+
+// newAnswer returns the answer for a page. The caller should put it into answers afterwards.
 func newAnswer(page *stream.LastPage) *wire.Answer {
-	a := &wire.Answer{Seq: page.Seq, Next: page.Next, Count: uint32(len(page.Messages))}
+	a := answers.Get().(*wire.Answer)
+	*a = wire.Answer{Seq: page.Seq, Next: page.Next, Count: uint32(len(page.Messages)),
+		Run: a.Run[:0], Topics: a.Topics[:0]}
 	for _, m := range page.Messages {
 		a.Run = append(a.Run, m.Record...)
 		for len(a.Run)%record.Align != 0 {

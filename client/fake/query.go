@@ -1,8 +1,10 @@
 package fake
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -118,6 +120,9 @@ func (s *session) lookUpLocked(q *wire.Query) (*wire.Answer, *wire.Error) {
 	if err != nil {
 		return nil, asError(err, wire.CodeBadFilter)
 	}
+	if q.Kind == wire.QueryLastBySeq {
+		return b.pageBySeqLocked(q, filters, newest), nil
+	}
 	return b.pageLocked(q, filters, newest), nil
 }
 
@@ -164,6 +169,28 @@ func (b *Broker) pageLocked(q *wire.Query, filters topic.Filters, newest uint64)
 		if a.Count > 0 && (int(a.Count) >= count || bytes > maxAnswer) {
 			a.Next = i
 			return a
+		}
+		b.addLocked(a, seq)
+	}
+	return a
+}
+
+// pageBySeqLocked returns a page of last messages in seq order.
+func (b *Broker) pageBySeqLocked(q *wire.Query, filters topic.Filters, newest uint64) *wire.Answer {
+	last := map[uint32]uint64{}
+	for seq := max(min(q.After, newest), b.mu.trimmed) + 1; seq <= newest; seq++ {
+		if id := b.mu.messages[seq-b.mu.trimmed-1].topic; filters.Match(b.mu.names[id]) {
+			last[id] = seq
+		}
+	}
+	a, bytes := &wire.Answer{Seq: newest}, 0
+	count := min(cmp.Or(q.Count, wire.MaxFilters), wire.MaxFilters)
+	for _, seq := range slices.Sorted(maps.Values(last)) {
+		m := b.mu.messages[seq-b.mu.trimmed-1]
+		bytes += len(b.mu.names[m.topic]) + len(m.rec)
+		if a.Count > 0 && (a.Count >= count || bytes > maxAnswer) {
+			a.Next = seq - 1
+			break
 		}
 		b.addLocked(a, seq)
 	}

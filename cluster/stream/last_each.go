@@ -1,15 +1,18 @@
 package stream
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
 	"github.com/cantus-bus/cantus/internal/topic"
+	"github.com/cantus-bus/cantus/internal/wire"
+	"github.com/cantus-bus/cantus/subtree"
 )
 
 const (
-	// MaxLastCount is the largest number of messages in a page of LastEach. lookBack puts all
-	// topics of a page into one list of filters, so topic.MaxFilters limits it.
+	// MaxLastCount is the largest number of messages in a page of LastEach in the order of topics.
+	// lookBack puts all topics of such a page into one list of filters.
 	MaxLastCount = topic.MaxFilters
 	// DefaultLastBytes is the default size of a page of LastEach.
 	DefaultLastBytes = 256 << 10
@@ -28,14 +31,17 @@ type LastQuery struct {
 	Filters topic.Filters
 	Seq     uint64 // as of which the stream is read. 0: the newest visible seq
 	After   uint64 // Next of the page before, 0 for the first page
-	Count   int    // largest number of messages. 0, or more than MaxLastCount: MaxLastCount
+	Count   int    // largest number of messages. 0: as many as a page can hold
 	// Bytes limits the bytes of records and topics. A page has at least one message, however large.
 	// 0: DefaultLastBytes
 	Bytes int
+	// BySeq orders the messages by seq instead of by topic id. Then After and Next are seqs, and a
+	// page holds up to wire.MaxAnswerCount messages.
+	BySeq bool
 }
 
-// LastPage is a part of the answer to a LastQuery. The order of topics is the same on all nodes, so
-// the next page may come from another node. A page may be empty although more pages follow.
+// LastPage is a part of the answer to a LastQuery. The order of messages is the same on all nodes,
+// so the next page may come from another node. A page may be empty although more pages follow.
 type LastPage struct {
 	Seq      uint64 // as of which the stream was read. The query for the next page must have it
 	Messages []Message
@@ -46,9 +52,9 @@ type LastPage struct {
 // leaves out topics whose last message at that seq is no longer kept. It returns the same errors as
 // MessageAt.
 //
-// A page costs one point read for each topic, and a search for topics that got messages after the
-// seq: see lookBack. If there are more than maxWalk topics under the filters, it also costs a scan
-// of the topic table from After on.
+// In the order of seqs, all pages together are one pass over the topics and one over the blocks
+// with their messages. In the order of topics, the first page comes sooner, but each page decodes
+// its blocks anew. Topics that got messages after the seq cost a search: see lookBack.
 func (s *Stream) LastEach(ctx context.Context, q LastQuery) (LastPage, error) {
 	s.readers.Add(1)
 	defer s.readers.Add(-1)
@@ -59,74 +65,71 @@ func (s *Stream) LastEach(ctx context.Context, q LastQuery) (LastPage, error) {
 	} else if q.Seq = s.newest(); q.Seq == 0 {
 		return LastPage{}, nil
 	}
-	if q.Count <= 0 || q.Count > MaxLastCount {
-		q.Count = MaxLastCount
+	read, most := s.pageByTopic, MaxLastCount
+	if q.BySeq {
+		read, most = s.pageBySeq, wire.MaxAnswerCount
+	}
+	if q.Count <= 0 || q.Count > most {
+		q.Count = most
 	}
 	if q.Bytes <= 0 {
 		q.Bytes = DefaultLastBytes
 	}
-	ids, next, err := s.topicsAfter(ctx, &q)
-	if err != nil {
-		return LastPage{}, err
-	}
-	seqs, err := s.lastSeqs(ctx, ids, q.Seq)
-	if err != nil {
-		return LastPage{}, err
-	}
-	page := LastPage{Seq: q.Seq, Next: next}
-	if err := s.fill(ctx, &page, ids, seqs, q.Bytes); err != nil {
-		return LastPage{}, err
-	}
-	return page, nil
+	return read(ctx, &q)
 }
 
-// lastSeqs returns the last seq of each topic at or below upTo, or 0 if there is none.
-func (s *Stream) lastSeqs(ctx context.Context, ids []topic.ID, upTo uint64) ([]uint64, error) {
-	seqs := make([]uint64, len(ids))
+// pageByTopic returns a page in the order of topic ids.
+func (s *Stream) pageByTopic(ctx context.Context, q *LastQuery) (LastPage, error) {
+	ids, next, err := s.topicsAfter(ctx, q)
+	if err != nil {
+		return LastPage{}, err
+	}
+	refs, err := s.lastRefs(ctx, ids, nil, q.Seq)
+	if err != nil {
+		return LastPage{}, err
+	}
+	for {
+		pass := lastPass{refs: refs}
+		list, err := pass.read(ctx, s, q)
+		if err != nil {
+			return LastPage{}, err
+		}
+		if len(pass.refs) == 0 {
+			slices.SortFunc(list, func(a, b Message) int {
+				return cmp.Compare(a.Record.Topic(), b.Record.Topic())
+			})
+			return LastPage{Seq: q.Seq, Messages: list, Next: next}, nil
+		}
+		// The messages do not fit, and those that were read are not the first by topic.
+		ids = ids[:max(1, min(len(ids)*3/4, len(ids)*len(list)/len(refs)))]
+		next = uint64(ids[len(ids)-1])
+		refs = slices.DeleteFunc(refs, func(r subtree.Ref) bool { return uint64(r.Topic) > next })
+	}
+}
+
+// lastRefs returns the last message at or below upTo of each topic that has one, in seq order.
+// within is for lookBack.
+func (s *Stream) lastRefs(ctx context.Context, ids []topic.ID, within topic.Filters,
+	upTo uint64) ([]subtree.Ref, error) {
+	refs := make([]subtree.Ref, 0, len(ids))
 	var moved []topic.ID // with messages after upTo
-	for i, id := range ids {
+	for _, id := range ids {
 		// upTo is visible, so the table counts all messages up to it.
-		if _, _, seqs[i] = s.table.Stats(id); seqs[i] > upTo {
-			seqs[i], moved = 0, append(moved, id)
+		if _, _, seq := s.table.Stats(id); seq > upTo {
+			moved = append(moved, id)
+		} else if seq > 0 {
+			refs = append(refs, subtree.NewRef(s.table, id, seq))
 		}
 	}
-	if len(moved) == 0 {
-		return seqs, nil
-	}
-	found, err := s.lookBack(ctx, moved, upTo)
+	found, err := s.lookBack(ctx, moved, within, upTo)
 	if err != nil {
 		return nil, err
 	}
-	for i, id := range ids {
-		if seq, ok := found[id]; ok {
-			seqs[i] = seq
-		}
+	for id, seq := range found {
+		refs = append(refs, subtree.NewRef(s.table, id, seq))
 	}
-	return seqs, nil
-}
-
-// fill adds the messages with these seqs to the page, up to a number of bytes.
-func (s *Stream) fill(ctx context.Context, page *LastPage, ids []topic.ID, seqs []uint64,
-	bytes int) error {
-	for i, seq := range seqs {
-		if seq == 0 {
-			continue
-		}
-		m, err := s.messageAt(ctx, ids[i], seq)
-		if isGone(err) {
-			continue
-		}
-		if err != nil {
-			return err
-		}
-		bytes -= len(m.Record) + len(m.Topic)
-		if bytes < 0 && len(page.Messages) > 0 {
-			page.Next = uint64(ids[i-1])
-			return nil
-		}
-		page.Messages = append(page.Messages, m)
-	}
-	return nil
+	subtree.SortBySeq(refs)
+	return refs, nil
 }
 
 // topicsAfter returns up to q.Count topics under the filters with ids above q.After, in order. next
@@ -134,7 +137,7 @@ func (s *Stream) fill(ctx context.Context, page *LastPage, ids []topic.ID, seqs 
 func (s *Stream) topicsAfter(ctx context.Context,
 	q *LastQuery) (ids []topic.ID, next uint64, err error) {
 	if s.topicsUnder(q.Filters) <= maxWalk {
-		ids = s.walkTree(q)
+		ids = s.walkTree(q.Filters, q.After)
 	} else if ids, next, err = s.scanTable(ctx, q); err != nil {
 		return nil, 0, err
 	}
@@ -161,15 +164,15 @@ func (s *Stream) topicsUnder(fs topic.Filters) (n int) {
 	return n
 }
 
-// walkTree returns the topics with ids above q.After by walking the topic tree down from the path
+// walkTree returns the topics with ids above after by walking the topic tree down from the path
 // of each filter. The filters do not overlap.
-func (s *Stream) walkTree(q *LastQuery) (ids []topic.ID) {
+func (s *Stream) walkTree(fs topic.Filters, after uint64) (ids []topic.ID) {
 	take := func(id topic.ID) {
-		if s.table.IsTopic(id) && uint64(id) > q.After {
+		if s.table.IsTopic(id) && uint64(id) > after {
 			ids = append(ids, id)
 		}
 	}
-	for _, f := range q.Filters {
+	for _, f := range fs {
 		id, ok := s.table.Lookup(f.Path())
 		if !ok {
 			continue
@@ -195,7 +198,6 @@ func (s *Stream) walkTree(q *LastQuery) (ids []topic.ID) {
 // the last id that it looked at.
 func (s *Stream) scanTable(ctx context.Context,
 	q *LastQuery) (ids []topic.ID, next uint64, err error) {
-	m := topic.NewMatcher(s.table, q.Filters)
 	end := uint64(s.table.Nodes())
 	if q.After >= end {
 		return nil, 0, nil
@@ -207,11 +209,15 @@ func (s *Stream) scanTable(ctx context.Context,
 		if id%scansPerCheck == 0 && ctx.Err() != nil {
 			return nil, 0, ctx.Err()
 		}
-		if s.table.IsTopic(topic.ID(id)) && m.Match(topic.ID(id)) {
+		if s.isTopicUnder(topic.ID(id), q.Filters) {
 			if ids = append(ids, topic.ID(id)); len(ids) > q.Count {
 				break
 			}
 		}
 	}
 	return ids, 0, nil
+}
+
+func (s *Stream) isTopicUnder(id topic.ID, fs topic.Filters) bool {
+	return s.table.IsTopic(id) && fs.Match(s.table.Name(id))
 }

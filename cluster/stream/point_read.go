@@ -116,7 +116,7 @@ func (s *Stream) lastSeq(ctx context.Context, id topic.ID, upTo uint64) (uint64,
 	if seq <= upTo {
 		return seq, nil
 	}
-	found, err := s.lookBack(ctx, []topic.ID{id}, upTo)
+	found, err := s.lookBack(ctx, []topic.ID{id}, nil, upTo)
 	return found[id], err
 }
 

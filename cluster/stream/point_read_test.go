@@ -32,7 +32,7 @@ func lastOf(all []published, fs topic.Filters, upTo uint64) map[string]uint64 {
 // lastEach reads all pages of one query.
 func lastEach(s *Stream, q LastQuery) (seq uint64, got map[string]uint64, err error) {
 	got = map[string]uint64{}
-	for {
+	for last := uint64(0); ; {
 		page, err := s.LastEach(context.Background(), q)
 		if err != nil {
 			return q.Seq, nil, err
@@ -41,6 +41,10 @@ func lastEach(s *Stream, q LastQuery) (seq uint64, got map[string]uint64, err er
 			if _, twice := got[m.Topic]; twice {
 				return page.Seq, nil, fmt.Errorf("topic %q comes twice", m.Topic)
 			}
+			if q.BySeq && m.Record.Seq() <= last {
+				return page.Seq, nil, fmt.Errorf("seq %d comes after %d", m.Record.Seq(), last)
+			}
+			last = m.Record.Seq()
 			got[m.Topic] = m.Record.Seq()
 		}
 		if page.Next == 0 {
@@ -50,6 +54,9 @@ func lastEach(s *Stream, q LastQuery) (seq uint64, got map[string]uint64, err er
 			return page.Seq, nil, fmt.Errorf("next is %d after %d", page.Next, q.After)
 		}
 		q.Seq, q.After = page.Seq, page.Next
+		if page.Next%3 == 0 {
+			s.passes.clear() // as on another node
+		}
 	}
 }
 
@@ -66,7 +73,7 @@ func (w *readerWorld) checkPoints() {
 	fs, err := topic.ParseFilters(names)
 	w.must(err)
 	q := LastQuery{Filters: fs, Count: rapid.IntRange(0, 4).Draw(w.r, "count"),
-		Bytes: rapid.IntRange(0, 300).Draw(w.r, "bytes")}
+		Bytes: rapid.IntRange(0, 300).Draw(w.r, "bytes"), BySeq: rapid.Bool().Draw(w.r, "by seq")}
 	if rapid.Bool().Draw(w.r, "past") {
 		q.Seq, head = seq, seq
 	}
@@ -118,7 +125,7 @@ type lastReaders struct {
 
 func (l *lastReaders) run(filters topic.Filters, count int) {
 	for {
-		seq, got, err := lastEach(l.s, LastQuery{Filters: filters, Count: count})
+		seq, got, err := lastEach(l.s, LastQuery{Filters: filters, Count: count, BySeq: count != 2})
 		if err != nil {
 			l.t.Error(err)
 			return
@@ -280,9 +287,13 @@ func TestLastOfManyTopics(t *testing.T) {
 			if at == 0 {
 				at = uint64(len(all))
 			}
-			_, got, err := lastEach(s, LastQuery{Filters: fs, Seq: seq})
-			if want := lastOf(all, fs, at); err != nil || !maps.Equal(got, want) {
-				t.Errorf("%v at %d: %d topics, %v, want %d", filters, seq, len(got), err, len(want))
+			want := lastOf(all, fs, at)
+			for _, bySeq := range []bool{false, true} {
+				_, got, err := lastEach(s, LastQuery{Filters: fs, Seq: seq, BySeq: bySeq})
+				if err != nil || !maps.Equal(got, want) {
+					t.Errorf("%v at %d: %d topics, %v, want %d", filters, seq, len(got), err,
+						len(want))
+				}
 			}
 		}
 	}

@@ -2,13 +2,12 @@ package stream
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	"github.com/cantus-bus/cantus/internal/record"
 	"github.com/cantus-bus/cantus/internal/topic"
-	"github.com/cantus-bus/cantus/subtree"
 	"github.com/cantus-bus/cantus/tipstore"
 )
 
@@ -17,6 +16,8 @@ const (
 	// following stretch is searchGrowth times as long.
 	searchSpan   = 4096
 	searchGrowth = 4
+	// fewTopics is the number of topics up to which lookBack prefers a filter for each.
+	fewTopics = 16
 )
 
 // lookBack returns, for topics with messages after seq upTo, the seq of each topic's last
@@ -29,12 +30,15 @@ const (
 //     messages after upTo. Topics with no other messages need no search.
 //  2. It searches the tip backwards by its index, in stretches that grow. So topics with frequent
 //     messages cost little, and the tip is searched at most once.
-//  3. It looks up the remaining topics in history one by one, by the directories of the files.
-func (s *Stream) lookBack(ctx context.Context, ids []topic.ID,
+//  3. It looks up the remaining topics in history, in one pass over the directories.
+//
+// within must match all the topics. It may be nil if they are at most topic.MaxFilters.
+func (s *Stream) lookBack(ctx context.Context, ids []topic.ID, within topic.Filters,
 	upTo uint64) (map[topic.ID]uint64, error) {
 	b := &backSearch{
 		s:      s,
 		ctx:    ctx,
+		within: within,
 		wanted: make(map[topic.ID]bool, len(ids)),
 		found:  make(map[topic.ID]uint64, len(ids)),
 	}
@@ -61,6 +65,7 @@ func (s *Stream) lookBack(ctx context.Context, ids []topic.ID,
 type backSearch struct {
 	s      *Stream
 	ctx    context.Context
+	within topic.Filters
 	wanted map[topic.ID]bool
 	found  map[topic.ID]uint64
 }
@@ -125,19 +130,12 @@ func (b *backSearch) searchHistory(from uint64) error {
 	if b.s.history == nil || from == 0 {
 		return nil
 	}
-	for id := range b.wanted {
-		if err := b.ctx.Err(); err != nil {
-			return err
-		}
-		rec, err := b.s.history.store.LastOf(id, from)
-		if errors.Is(err, subtree.ErrNotFound) {
-			continue
-		}
-		if err != nil {
-			return fmt.Errorf("cluster: last message of %q at or below seq %d: %w",
-				b.s.table.Name(id), from, err)
-		}
-		b.found[id] = rec.Seq()
+	refs, err := b.s.history.store.LastSeqs(b.ctx, slices.Collect(maps.Keys(b.wanted)), from)
+	if err != nil {
+		return fmt.Errorf("cluster: last messages at or below seq %d: %w", from, err)
+	}
+	for _, r := range refs {
+		b.found[r.Topic] = r.Seq
 	}
 	return nil
 }
@@ -148,13 +146,9 @@ func (b *backSearch) scan(first, last uint64, fn func(id topic.ID, seq uint64)) 
 	if first > last || len(b.wanted) == 0 {
 		return nil
 	}
-	names := make([]string, 0, len(b.wanted))
-	for id := range b.wanted {
-		names = append(names, b.s.table.Name(id))
-	}
-	fs, err := topic.ParseFilters(names)
+	fs, err := b.filters()
 	if err != nil {
-		return fmt.Errorf("cluster: look back for %d topics: %w", len(names), err)
+		return fmt.Errorf("cluster: look back for %d topics: %w", len(b.wanted), err)
 	}
 	c := b.s.tip.NewCursor(topic.NewMatcher(b.s.table, fs), first)
 	defer c.Close()
@@ -169,9 +163,23 @@ func (b *backSearch) scan(first, last uint64, fn func(id topic.ID, seq uint64)) 
 		}
 		for _, run := range v.Parts {
 			for ; len(run) > 0; run = run[record.Scan(run):] {
-				fn(topic.ID(record.Record(run).Topic()), record.Record(run).Seq())
+				if id := topic.ID(record.Record(run).Topic()); b.wanted[id] {
+					fn(id, record.Record(run).Seq())
+				}
 			}
 		}
 	}
 	return nil
+}
+
+// filters returns filters that match at least the wanted topics.
+func (b *backSearch) filters() (topic.Filters, error) {
+	if b.within != nil && len(b.wanted) > fewTopics {
+		return b.within, nil
+	}
+	names := make([]string, 0, len(b.wanted))
+	for id := range b.wanted {
+		names = append(names, b.s.table.Name(id))
+	}
+	return topic.ParseFilters(names)
 }

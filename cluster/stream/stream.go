@@ -38,6 +38,7 @@ type Stream struct {
 	machine *fsm.Machine
 	history *history      // nil: no history is kept
 	sealed  chan struct{} // capacity 1: gets a value after a window was sealed
+	passes  keptPasses    // of LastEach
 
 	// readers is the number of open Readers and of point reads in progress. Close returns an error
 	// unless it is 0, because they would read memory that the tip has freed.
@@ -126,6 +127,7 @@ func (s *Stream) Close() error {
 		return fmt.Errorf("cluster: close the stream: %d readers are still open: close them first",
 			n)
 	}
+	s.passes.clear()
 	s.StopHistory()
 	if s.history == nil {
 		return s.tip.Close()

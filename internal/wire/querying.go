@@ -1,15 +1,32 @@
 package wire
 
-import "github.com/cantus-bus/cantus/internal/record"
+import (
+	"slices"
+	"unicode/utf8"
+
+	"github.com/cantus-bus/cantus/internal/record"
+)
 
 // QueryKind says what a QUERY asks for.
 type QueryKind uint8
 
 const (
-	QueryMessage  QueryKind = iota // the message with seq Query.Seq
-	QueryLast                      // the last message of a topic
-	QueryLastEach                  // the last message of each matching topic, in pages
+	QueryMessage   QueryKind = iota // the message with seq Query.Seq
+	QueryLast                       // the last message of a topic
+	QueryLastEach                   // the last message of each matching topic, in pages
+	QueryLastBySeq                  // the same in seq order, where After and Next are seqs
 )
+
+const (
+	// LastBySeqVersion is the first version of the protocol with QueryLastBySeq.
+	LastBySeqVersion = 3
+	// MaxAnswerCount is the largest number of messages in the answer to a QueryLastBySeq. Other
+	// answers have at most MaxFilters.
+	MaxAnswerCount = 16384
+)
+
+// Paged reports whether the answer to a query of this kind comes in pages.
+func (k QueryKind) Paged() bool { return k == QueryLastEach || k == QueryLastBySeq }
 
 // Query asks for single messages. The reply is ANSWER, or ERROR with the id of the query.
 type Query struct {
@@ -23,7 +40,7 @@ type Query struct {
 	Seq    uint64
 	MinSeq uint64 // the node must have applied this seq before it answers
 
-	// The fields below are only for QueryLastEach.
+	// The fields below are only for kinds with pages.
 
 	After uint64 // Next of the previous page; 0 for the first page
 	Count uint32 // largest number of messages; 0 means as many as a page can hold
@@ -32,7 +49,7 @@ type Query struct {
 
 // Answer holds the messages that a Query asked for.
 type Answer struct {
-	Seq    uint64 // seq of the message; for QueryLastEach the newest seq that was considered
+	Seq    uint64 // seq of the message; for a page the newest seq that was considered
 	Next   uint64 // Query.After for the next page; 0 if this is the last one
 	Count  uint32
 	Run    []byte   // Count records; a view after decoding
@@ -77,7 +94,7 @@ func DecodeQuery(b []byte) (Query, error) {
 	q.Seq, q.MinSeq, q.After = d.u64(), d.u64(), d.u64()
 	q.Count, q.Bytes = d.u32(), d.u32()
 	switch {
-	case q.Kind > QueryLastEach:
+	case q.Kind > QueryLastBySeq:
 		d.fail(CodeProtocol, "unknown kind")
 	case linearizable > 1:
 		d.fail(CodeProtocol, "linearizable is neither 0 nor 1")
@@ -85,7 +102,7 @@ func DecodeQuery(b []byte) (Query, error) {
 		d.fail(CodeProtocol, "filters in a query by seq")
 	case q.Kind == QueryLast && filters != 1:
 		d.fail(CodeProtocol, "query for a last message without exactly one topic")
-	case q.Kind != QueryLastEach && (q.After != 0 || q.Count != 0 || q.Bytes != 0):
+	case !q.Kind.Paged() && (q.After != 0 || q.Count != 0 || q.Bytes != 0):
 		d.fail(CodeProtocol, "after, count or bytes in a query for one message")
 	}
 	if q.Kind != QueryMessage {
@@ -100,8 +117,11 @@ func DecodeQuery(b []byte) (Query, error) {
 //	24 records, padded, each with topic id, seq and time
 //	.. string topic... count times
 func AppendAnswer(dst []byte, id uint32, a *Answer) []byte {
-	start := len(dst)
-	dst = begin(dst)
+	start, size := len(dst), HeaderSize+24+len(a.Run)
+	for _, t := range a.Topics {
+		size += 2 + len(t)
+	}
+	dst = begin(slices.Grow(dst, size))
 	dst = le.AppendUint64(dst, a.Seq)
 	dst = le.AppendUint64(dst, a.Next)
 	dst = le.AppendUint32(dst, a.Count)
@@ -120,15 +140,12 @@ func DecodeAnswer(b []byte) (Answer, error) {
 	a.Run = d.take(int(d.u32()))
 	switch {
 	case d.err != nil:
-	case a.Count > MaxFilters:
+	case a.Count > MaxAnswerCount:
 		d.fail(CodeProtocol, "too many messages")
 	case int(a.Count)*nameMinBytes > len(d.b)-d.off:
 		d.fail(CodeProtocol, "more topics than the body can hold")
 	default:
-		a.Topics = make([]string, a.Count)
-		for i := range a.Topics {
-			a.Topics[i] = d.name(record.MaxTopicBytes, CodeProtocol, "topic")
-		}
+		a.Topics = d.topics(int(a.Count))
 	}
 	if err := d.finish("ANSWER"); err != nil {
 		return Answer{}, err
@@ -137,4 +154,18 @@ func DecodeAnswer(b []byte) (Answer, error) {
 		return Answer{}, protocolError("ANSWER: %v", err)
 	}
 	return a, nil
+}
+
+// topics reads the n topics at the end of an ANSWER. They share one allocation.
+func (d *decoder) topics(n int) []string {
+	list, start, all := make([]string, n), d.off, string(d.b[d.off:])
+	for i := range list {
+		b := d.bytes(record.MaxTopicBytes, CodeProtocol, "topic")
+		if len(b) == 0 || !utf8.Valid(b) {
+			d.fail(CodeProtocol, "topic is empty or not UTF-8")
+			break
+		}
+		list[i] = all[d.off-start-len(b) : d.off-start]
+	}
+	return list
 }

@@ -144,7 +144,7 @@ func TestBodyRules(t *testing.T) {
 			le.PutUint16(b[16:], MaxMessage+1)
 		}), CodeProtocol, "message too long"},
 		{"query of an unknown kind", TQuery, queryWith(func(q *Query) {
-			q.Kind = 3
+			q.Kind = 4
 		}), CodeProtocol, "unknown kind"},
 		{"query flag", TQuery, change(queryWith(func(*Query) {}), func(b []byte) {
 			b[1] = 2

@@ -71,6 +71,14 @@ type Partition struct {
 // Node returns the partition's node in the topic tree.
 func (p *Partition) Node() topic.ID { return p.node }
 
+// bytes returns the size of the partition's records with padding.
+func (p *Partition) bytes() (n uint64) {
+	for i := range p.sections {
+		n += p.sections[i].bytes
+	}
+	return n
+}
+
 // section describes the records of one store of a partition.
 type section struct {
 	store, blocks   uint32

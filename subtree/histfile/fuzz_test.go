@@ -72,6 +72,7 @@ func readFuzzed(t *testing.T, table *topic.Table, b []byte, m Meta) {
 	_, _ = r.MessageAt(f, m.LastSeq)
 	for _, p := range partitionsOf(t, f) {
 		_, _ = r.LastOf(f, p, topic.ID(table.Nodes()-1), m.LastSeq)
+		_ = r.LastSeqs(f, p, []Ref{{Topic: topic.ID(table.Nodes() - 1)}}, m.FirstSeq)
 		_ = r.EachTopic(f, p, func(topic.ID, uint64, uint64) {})
 	}
 	err := f.Scrub(func(int) error { return nil })
@@ -93,6 +94,9 @@ func mergeFuzzed(t *testing.T, table *topic.Table, f *File, m *topic.Matcher) {
 	}
 	for _, byTopic := range []bool{false, true} {
 		g := Merge{Reader: newReader(), Budget: 1 << 20}
+		if byTopic {
+			g.Budget = 1 // small sections get no sources
+		}
 		for _, p := range partitionsOf(t, f) {
 			var err error
 			switch {

@@ -19,9 +19,11 @@ type Merge struct {
 	Brief  bool // few records will be read: no blocks are prefetched
 	// Topics must have all topics that were added. Only these are shown to the matcher.
 	Topics Sieve
+	// Seqs must have all seqs that were added by AddRefs. Most other records are left out.
+	Seqs Sieve
 
 	file     *File          // nil: Begin was not called
-	matcher  *topic.Matcher // nil: every record is wanted
+	matcher  *topic.Matcher // nil: every topic is wanted
 	next     uint64         // records below this seq are not wanted
 	consumed uint64         // seq of the last record consumed
 	sources  []source
@@ -56,6 +58,12 @@ func (m *Merge) SetMatcher(matcher *topic.Matcher) { m.matcher = matcher }
 
 // File returns the file that the merge reads, or nil before Begin and after Reset.
 func (m *Merge) File() *File { return m.file }
+
+// MemoryBytes returns about how much memory the merge holds.
+func (m *Merge) MemoryBytes() int {
+	return m.held + len(m.spare)*blockBytes + len(m.sources)*sourceBytes +
+		len(m.small.list)*(8+decodedRowBytes) + cap(m.queue.items)*16 + len(m.Seqs)*8
+}
 
 // fairShare returns how much each source may hold so that all of them stay within the budget. Small
 // sections need less than their share and leave the rest to others.

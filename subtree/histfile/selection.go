@@ -59,13 +59,17 @@ func newSelection(p *Partition, next uint64) *selection {
 
 // add adds the blocks of a topic.
 func (s *selection) add(e entry) {
-	if e.last < s.next {
-		return
+	if e.last >= s.next {
+		e.eachRun(s.of(e.section).add)
 	}
-	if s.blocks[e.section] == nil {
-		s.blocks[e.section] = newBlockSet(s.part.sections[e.section].blocks)
+}
+
+// of returns the selected blocks of a section, for adding to them.
+func (s *selection) of(section int) blockSet {
+	if s.blocks[section] == nil {
+		s.blocks[section] = newBlockSet(s.part.sections[section].blocks)
 	}
-	e.eachRun(s.blocks[e.section].add)
+	return s.blocks[section]
 }
 
 func (m *Merge) addSelection(s *selection) {

@@ -13,7 +13,7 @@ type smallSections struct {
 	list   []*section
 	loaded *section // the one in raw; nil: none
 	raw    []byte
-	rest   []byte // the end of raw, with all records from the key of loaded on
+	rest   []byte // the end of raw, with all wanted records from the key of loaded on
 }
 
 // isSmall reports whether one short read gets all of a section and its block table.
@@ -58,11 +58,11 @@ func (m *Merge) smallHead() ([]byte, error) {
 	return s.rest, nil
 }
 
-// skipSmall moves the loaded section, which is first in the queue, to its first record from a seq
-// on.
+// skipSmall moves the loaded section, which is first in the queue, to its first wanted record
+// from a seq on.
 func (m *Merge) skipSmall(next uint64) {
 	for s := &m.small; len(s.rest) > 0; s.rest = s.rest[sizeOf(s.rest):] {
-		if seq := seqOf(s.rest); seq >= next {
+		if seq := seqOf(s.rest); seq >= next && m.Seqs.has(seq) {
 			m.queue.replace(seq)
 			return
 		}

@@ -23,7 +23,7 @@ const (
 type source struct {
 	sec    *section
 	want   blockSet // nil: every block is wanted
-	filter bool     // records are shown to the matcher
+	filter bool     // only records for which Merge.wants is true are kept
 	placed bool     // block was set
 	block  uint32
 	off    uint32 // in the decoded block
@@ -126,7 +126,8 @@ func (m *Merge) fill(s *source, row *blockRow) error {
 // wants reports whether a record passes the filters of the merge.
 func (m *Merge) wants(rec []byte) bool {
 	id := topicOf(rec)
-	return m.Topics.has(uint64(id)) && m.matcher.Match(id)
+	return m.Seqs.has(seqOf(rec)) && m.Topics.has(uint64(id)) &&
+		(m.matcher == nil || m.matcher.Match(id))
 }
 
 // fillWhole decodes a block right into the source's buffer.

@@ -96,6 +96,13 @@ func parseLast(v url.Values, l branch.Lineage) (wire.Query, error) {
 		return q, err
 	}
 	q.Count = uint32(limit)
+	bySeq, err := flag(v, "by_seq")
+	if err != nil {
+		return q, err
+	}
+	if bySeq {
+		q.Kind = wire.QueryLastBySeq
+	}
 	q.Linearizable, err = flag(v, "linearizable")
 	return q, err
 }

@@ -337,6 +337,7 @@ paths:
         - {name: linearizable, in: query, schema: {type: boolean, default: false}, description: Include every message that was acknowledged to any client before the request. This needs a leader}
         - {name: limit, in: query, schema: {type: integer, default: 100, minimum: 1, maximum: 1024}, description: Messages of the page}
         - {name: after, in: query, schema: {type: integer, default: 0}, description: "`next` of the previous page"}
+        - {name: by_seq, in: query, schema: {type: boolean, default: false}, description: "Order the messages by seq. The first page takes longer, but many pages take much less time. It must be the same for all pages"}
       responses:
         "200": {description: The messages, content: {application/json: {schema: {$ref: "#/components/schemas/LastPage"}}}}
         "4XX": {$ref: "#/components/responses/Refusal"}

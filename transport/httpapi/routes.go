@@ -57,7 +57,8 @@ func (s *Server) routes() []route {
 		{"POST", "/v1/publish", s.ifMember(s.postPublish), "producer epoch branch number atomic if_last..."},
 		{"GET", "/v1/subscribe", s.ifCaughtUp(s.getSubscribe), "filter... from to count future on_fork min_seq"},
 		{"GET", "/v1/messages/{seq}", s.ifCaughtUp(s.getMessage), "wait_ms"},
-		{"GET", "/v1/last", s.ifCaughtUp(s.getLast), "filter... seq min_seq linearizable limit after"},
+		{"GET", "/v1/last", s.ifCaughtUp(s.getLast),
+			"filter... seq min_seq linearizable limit after by_seq"},
 		{"GET", "/v1/openapi.yaml", s.getOpenAPI, ""},
 		{"GET", "/metrics", s.getMetrics, "name[]..."},
 	}

@@ -1,0 +1,71 @@
+package stream
+
+import (
+	"fmt"
+	"math/rand"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/cantus-bus/cantus/internal/bubble"
+	"github.com/cantus-bus/cantus/internal/must"
+	"github.com/cantus-bus/cantus/internal/vfs"
+	"github.com/cantus-bus/cantus/tipstore"
+)
+
+// TestLastBySeqIsOnePass: all pages together decode little more than their messages, although the
+// keys were written in random order, and are written again between the pages.
+func TestLastBySeqIsOnePass(t *testing.T) {
+	const keys, recordBytes = 8000, 128
+	s, err := New(Options{Tip: tipstore.Options{ChunkBytes: 64 << 10, SizeBytes: 512 << 10},
+		History: &HistoryOptions{Dir: "history", FS: vfs.NewMem()}})
+	must.Do(t, err)
+	f, r := feederOf(s), rand.New(rand.NewSource(1))
+	defer f.Close(t)
+	must.Do(t, f.Windows(200<<10))
+	write := func(list []int) {
+		var names []string
+		for _, k := range list {
+			names = append(names, fmt.Sprintf("k/%d/%d", k%3, k))
+		}
+		must.Do(t, f.Publish(1, make([]byte, 100), names...))
+	}
+	for list := range slices.Chunk(append(r.Perm(keys), r.Perm(keys)...), 100) {
+		write(list)
+	}
+	q, next := LastQuery{Filters: allTopics, Count: 100, BySeq: true}, uint64(keys+1)
+	for more := true; more; more = q.After != 0 {
+		page, err := s.LastEach(t.Context(), q)
+		must.Do(t, err)
+		for _, m := range page.Messages {
+			if m.Record.Seq() != next {
+				t.Fatalf("seq %d, want %d", m.Record.Seq(), next)
+			}
+			next++
+		}
+		q.Seq, q.After = page.Seq, page.Next
+		write(r.Perm(keys)[:100])
+	}
+	_, decoded := s.History().ReadStats()
+	if next != 2*keys+1 || decoded == 0 || decoded > keys*recordBytes*5/4 {
+		t.Errorf("the pages end before seq %d and have decoded %d bytes", next, decoded)
+	}
+}
+
+func TestKeptPassesAreBounded(t *testing.T) {
+	bubble.Test(t, t.Name(), func(t *testing.T) {
+		var k keptPasses
+		for listed, room := range map[int]uint64{1: maxPasses, maxPassBytes / refBytes / 3: 3} {
+			for i := range room + 1 {
+				k.keep(passKey{after: i}, &lastPass{listed: listed})
+			}
+			if k.take(passKey{after: 0}) != nil || k.take(passKey{after: 1}) == nil {
+				t.Errorf("want room for the newest %d passes of %d topics", room, listed)
+			}
+			time.Sleep(passLife + 1)
+			if n := k.memoryBytes(); n != 0 {
+				t.Errorf("%d bytes do not expire", n)
+			}
+		}
+	})
+}
