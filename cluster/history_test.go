@@ -221,7 +221,7 @@ func TestHistoryOnOneNode(t *testing.T) {
 		st.History.Generations == 0 || !st.Healthy {
 		t.Errorf("%+v, history %+v", st, st.History)
 	}
-	list, err := c.Leader().Stream().Plans("app0/part1")
+	list, _, err := c.Leader().Stream().Plans(stream.PlanQuery{Topic: "app0/part1", Limit: 1})
 	if err != nil || len(list) == 0 || len(list[0].Stores) < 2 || list[0].Stores[0].Messages == 0 ||
 		!list[0].Written {
 		t.Errorf("plans: %+v, %v", list, err)

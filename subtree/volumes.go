@@ -53,7 +53,7 @@ func (s *Store) openWindows(first, last uint64) ([]*file, error) {
 	}
 	err = s.acquireAll(files)
 	if errors.Is(err, errReplaced) {
-		err = fmt.Errorf("%w: %w", err, ErrOutOfOrder)
+		return s.openWindows(first, last) // the new files may hold the same windows
 	}
 	return files, err
 }

@@ -51,6 +51,7 @@ func (a *app) argCompletions() map[string]cobra.CompletionFunc {
 func (a *app) flagCompletions() map[string]cobra.CompletionFunc {
 	none := cobra.FixedCompletions(nil, cobra.ShellCompDirectiveNoFileComp)
 	return map[string]cobra.CompletionFunc{
+		"--after":              none, // printed with the page before
 		"--algorithms":         list(words(append(compare.Names(), "all")...)),
 		"--also":               folders,
 		"--at":                 a.nodes(true),
@@ -212,10 +213,16 @@ func (a *app) nodes(members bool) cobra.CompletionFunc {
 	}
 }
 
-func (a *app) partitions(cmd *cobra.Command, _ []string, _ string) (names []string,
+func (a *app) partitions(cmd *cobra.Command, _ []string, text string) (names []string,
 	_ cobra.ShellCompDirective) {
 	var plans httpapi.PlanList
-	a.quickly(cmd, "/v1/plan", &plans)
+	path := "/v1/plan"
+	if text != "" {
+		// Begin just before text, so that the page has text itself.
+		before := text[:len(text)-1] + string([]byte{text[len(text)-1] - 1, 0xff})
+		path += "?after=" + url.QueryEscape(before)
+	}
+	a.quickly(cmd, path, &plans)
 	for _, p := range plans.Partitions {
 		names = append(names, p.Partition)
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,26 +22,6 @@ segments. A plan says which topics share a store.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	show := &cobra.Command{
-		Use:   "show [PARTITION]",
-		Short: "Show the stores of the split partitions",
-		Long: `Show the stores of one partition, such as shop/berlin, in all generations. Each
-plan begins a generation. Without PARTITION, show the stores of all split
-partitions in the newest generation.`,
-		Example: "  cantus plan show shop/berlin",
-		Args:    cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			path := "/v1/plan"
-			if len(args) == 1 {
-				path += "?" + url.Values{"partition": args}.Encode()
-			}
-			var list httpapi.PlanList
-			if err := a.get(cmd.Context(), a.timeout, path, &list); err != nil {
-				return err
-			}
-			return a.printPlans(list)
-		},
-	}
 	run := &cobra.Command{
 		Use:   "run",
 		Short: "Ask the leader to plan the sealed windows that have no plan yet",
@@ -52,11 +31,46 @@ The leader also does this by itself.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return a.runPlan(cmd.Context()) },
 	}
-	cmd.AddCommand(show, run)
+	cmd.AddCommand(a.planShowCmd(), run)
 	return cmd
 }
 
-func (a *app) printPlans(list httpapi.PlanList) error {
+func (a *app) planShowCmd() *cobra.Command {
+	var q httpapi.PlanQuery
+	var limit int
+	cmd := &cobra.Command{
+		Use:   "show [PARTITION]",
+		Short: "Show the stores of the split partitions",
+		Long: `Show the stores of one partition, such as shop/berlin, in all generations. Each
+plan begins a generation. Without PARTITION, show the stores of the split
+partitions in the newest generation, sorted by name.
+
+A long list is shown in pages. With --json it is complete, unless --limit is
+given.`,
+		Example: "  cantus plan show shop/berlin",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 {
+				q.Topic = args[0]
+			}
+			if !a.JSON || cmd.Flags().Changed("limit") {
+				q.Limit = limit
+			}
+			list, err := httpapi.GetPlans(q, func(path string, v any) error {
+				return a.get(cmd.Context(), a.timeout, path, v)
+			})
+			if err != nil {
+				return err
+			}
+			return a.printPlans(list, q.After)
+		},
+	}
+	cmd.Flags().IntVar(&limit, "limit", 100, "partitions or generations to show; 0: all")
+	cmd.Flags().StringVar(&q.After, "after", "", "continue where the page before ended")
+	return cmd
+}
+
+func (a *app) printPlans(list httpapi.PlanList, after string) error {
 	if a.JSON {
 		return a.Object(list)
 	}
@@ -68,12 +82,15 @@ func (a *app) printPlans(list httpapi.PlanList) error {
 					units.Size(int64(s.Bytes)), shortened(s.Prefixes)})
 		}
 	}
-	if len(rows) == 0 {
+	if len(rows) == 0 && after == "" {
 		a.Note("no partition is split yet")
 		return nil
 	}
 	a.Table([]string{"partition", "generation", "store", "messages", "bytes", "prefixes"},
 		[]int{1, 2, 3, 4}, rows)
+	if list.Next != "" {
+		a.Note("there is more: continue with --after %q", list.Next)
+	}
 	return nil
 }
 

@@ -136,7 +136,9 @@ paths:
       tags: [storage]
       summary: Get how history is split into stores on this node
       parameters:
-        - {name: partition, in: query, schema: {type: string}, description: "A partition, or a topic in it, to get its stores in all generations. Without it, the answer has the partitions with more than one store in the newest generation"}
+        - {name: partition, in: query, schema: {type: string}, description: "A partition, or a topic in it, to get its stores in all generations. Without it, the answer has the partitions with more than one store in the newest generation, sorted by name"}
+        - {name: limit, in: query, schema: {type: integer, default: 100, minimum: 1, maximum: 1000}, description: "Entries of the page, each one partition in one generation. A page also ends with the entry that brings it to 10,000 prefixes"}
+        - {name: after, in: query, schema: {type: string}, description: "`next` of the previous page. If a plan was made in the meantime, the page is of the new generation"}
       responses:
         "200": {description: The stores of each partition, content: {application/json: {schema: {$ref: "#/components/schemas/PlanList"}}}}
         "4XX": {$ref: "#/components/responses/Refusal"}
@@ -542,6 +544,7 @@ components:
       required: [partitions]
       properties:
         partitions: {type: array, items: {$ref: "#/components/schemas/Partition"}}
+        next: {type: string, description: "`after` for the next page. Absent on the last page"}
     Partition:
       description: How one partition is split into stores in one generation
       type: object

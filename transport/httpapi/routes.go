@@ -43,7 +43,7 @@ func (s *Server) routes() []route {
 		{"DELETE", "/v1/nodes/{id}", s.onLeader(s.deleteNode), ""},
 		{"POST", "/v1/leader/transfer", s.onLeader(s.postTransfer), ""},
 		{"GET", "/v1/topics", s.ifCaughtUp(s.getTopics), "filter depth sort offset limit"},
-		{"GET", "/v1/plan", s.ifCaughtUp(s.getPlan), "partition"},
+		{"GET", "/v1/plan", s.ifCaughtUp(s.getPlan), "partition limit after"},
 		{"POST", "/v1/plan", s.onLeader(noBody(s.postPlan)), ""},
 		{"POST", "/v1/snapshot", s.ifMemberOrStale(noBody(s.postSnapshot)), "allow_stale"},
 		{"GET", "/v1/snapshots", s.getSnapshots, ""},

@@ -57,8 +57,10 @@ func (r *run) planHistory(ctx context.Context) error {
 		}
 		r.result.HistoryFiles, r.result.HistoryBytes, r.result.Windows = h.Files, h.Bytes, h.Windows
 	}
-	var plans httpapi.PlanList
-	if err := r.control.Get(ctx, "/v1/plan", &plans); err != nil {
+	plans, err := httpapi.GetPlans(httpapi.PlanQuery{}, func(path string, v any) error {
+		return r.control.Get(ctx, path, v)
+	})
+	if err != nil {
 		return fmt.Errorf("list plans: %w", err)
 	}
 	for _, p := range plans.Partitions {
