@@ -15,8 +15,9 @@ import (
 // addFile adds a finished file, which still has its temporary name, to the manifest. It replaces
 // files[from:to]. place returns from and to; it is called when nobody else can change the list of
 // files. If from is negative, the file is no longer needed and is removed.
-func (s *Store) addFile(meta Meta, place func() (from, to int, err error)) error {
+func (s *Store) addFile(meta Meta, partitions int, place func() (from, to int, err error)) error {
 	defer s.removeRetired()
+	defer s.openAhead(meta.FirstSeq, partitions)
 	s.publishing.Lock()
 	defer s.publishing.Unlock()
 	added := s.newFile(meta)

@@ -107,8 +107,7 @@ func (s *Store) rewrite(ctx context.Context, g Generation, files []*file, l Limi
 	if meta, err = out.Finish(times); err != nil {
 		return err
 	}
-	defer s.openAhead(meta.FirstSeq, out.Partitions())
-	return s.addFile(meta, func() (from, to int, err error) {
+	return s.addFile(meta, out.Partitions(), func() (from, to int, err error) {
 		// An Install may have replaced the files. If the new ones hold exactly the same windows,
 		// they hold the same messages.
 		now := s.snapshot()

@@ -52,8 +52,7 @@ func (s *Store) seal(w Window, next func() ([]byte, error)) error {
 	if meta, err = out.Finish(records.times); err != nil {
 		return err
 	}
-	defer s.openAhead(meta.FirstSeq, out.Partitions())
-	return s.addFile(meta, func() (from, to int, err error) {
+	return s.addFile(meta, out.Partitions(), func() (from, to int, err error) {
 		// An Install may have changed the files meanwhile.
 		at, err := s.windowIndex(w)
 		files := s.snapshot()

@@ -71,12 +71,12 @@ type Partition struct {
 // Node returns the partition's node in the topic tree.
 func (p *Partition) Node() topic.ID { return p.node }
 
-// bytes returns the size of the partition's records with padding.
-func (p *Partition) bytes() (n uint64) {
+// volume returns the number of the partition's records, and their size with padding.
+func (p *Partition) volume() (messages, bytes uint64) {
 	for i := range p.sections {
-		n += p.sections[i].bytes
+		messages, bytes = messages+p.sections[i].messages, bytes+p.sections[i].bytes
 	}
-	return n
+	return messages, bytes
 }
 
 // section describes the records of one store of a partition.

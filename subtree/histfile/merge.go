@@ -19,7 +19,7 @@ type Merge struct {
 	Brief  bool // few records will be read: no blocks are prefetched
 	// Topics must have all topics that were added. Only these are shown to the matcher.
 	Topics Sieve
-	// Seqs must have all seqs that were added by AddRefs. Most other records are left out.
+	// Seqs must have all seqs that were added by AddRefs. Other records may be left out.
 	Seqs Sieve
 
 	file     *File          // nil: Begin was not called

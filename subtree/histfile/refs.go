@@ -45,9 +45,10 @@ func (m *Merge) AddRefs(f *File, p *Partition, refs []Ref) error {
 		m.small.list = append(m.small.list, &p.sections[0])
 		return nil
 	}
-	if p.bytes() <= uint64(len(refs))*denseBytes {
+	if messages, bytes := p.volume(); bytes <= uint64(len(refs))*denseBytes {
+		filter := messages > uint64(len(refs))*3/2 // filtering costs a copy
 		for i := range p.sections {
-			m.sources = append(m.sources, source{sec: &p.sections[i], filter: true})
+			m.sources = append(m.sources, source{sec: &p.sections[i], filter: filter})
 		}
 		return nil
 	}

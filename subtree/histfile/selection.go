@@ -11,7 +11,7 @@ func (m *Merge) AddPartition(p *Partition, next uint64) {
 	for i := range p.sections {
 		switch sec := &p.sections[i]; {
 		case sec.last < next:
-		case len(m.sources) >= m.Budget/sourceBytes && sec.isSmall():
+		case m.needsNoSource(sec):
 			m.small.list = append(m.small.list, sec)
 		default:
 			m.sources = append(m.sources, source{sec: sec})

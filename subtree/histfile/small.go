@@ -1,7 +1,6 @@
 package histfile
 
-// sourceBytes is about what a source with a few records takes. A merge has sources for small
-// sections only as far as its budget allows at this price.
+// sourceBytes is about what a source with a few records takes.
 const sourceBytes = 512
 
 // smallSections are the sections that a merge reads without a source. If each topic is a partition,
@@ -19,6 +18,17 @@ type smallSections struct {
 // isSmall reports whether one short read gets all of a section and its block table.
 func (s *section) isSmall() bool {
 	return s.blocks == 1 && max(s.bytes, s.dataSize) <= minShare && s.table == s.data+s.dataSize
+}
+
+// needsNoSource reports whether a section should be read as a small one. That may cost a read for
+// each message. So a section with several messages gets a source until there are far more sources
+// than the budget is meant for.
+func (m *Merge) needsNoSource(s *section) bool {
+	most := m.Budget / sourceBytes
+	if s.messages > 2 {
+		most *= 4
+	}
+	return len(m.sources) >= most && s.isSmall()
 }
 
 // beginSmall adds the small sections to the queue and prefetches them, near ones together.
