@@ -43,10 +43,22 @@ func TestBenchTipText(t *testing.T) {
 	}
 }
 
+func TestBenchTipShapes(t *testing.T) {
+	for shape, rows := range map[string]int{"keys": 0, "partitions,keys": 3} {
+		got := decode[map[string][]map[string]any](t, must(t, cantus(t, nil, append(tinyTip,
+			"--shape", shape, "--selectivity", "1", "--heap", "none", "--json")...)))
+		if len(got["rows"]) != rows || len(got["shapes"]) != 9 ||
+			got["shapes"][1]["way"] != "scan" {
+			t.Errorf("--shape %s: %v", shape, got)
+		}
+	}
+}
+
 func TestBenchTipUsageErrors(t *testing.T) {
 	for _, line := range []string{
 		"--selectivity 0", "--selectivity 1.1", "--partitions 0", "--messages 0", "--readers 0",
 		"--size -1", "--interleave zigzag", "--heap bogus", "--repeat 0", "--min-time -1s", "extra",
+		"--shape round",
 	} {
 		r := cantus(t, nil, append(tinyTip, strings.Fields(line)...)...)
 		if r.code != 2 || r.out != "" || !strings.Contains(r.err, "--help") {

@@ -15,6 +15,7 @@ import (
 	"github.com/cantus-bus/cantus/internal/config"
 	"github.com/cantus-bus/cantus/subtree/plan/compare"
 	"github.com/cantus-bus/cantus/tipstore/heapbench"
+	"github.com/cantus-bus/cantus/tipstore/profile"
 	"github.com/cantus-bus/cantus/transport/httpapi"
 )
 
@@ -70,6 +71,7 @@ func (a *app) flagCompletions() map[string]cobra.CompletionFunc {
 		"--payload":            words("text", "random"),
 		"--seq":                none, // a position
 		"--server":             list(a.addresses(serversOf)),
+		"--shape":              list(words(append(profile.Shapes(), partitionsShape, "all")...)),
 		"--set":                configKeys,
 		"--sort":               words(httpapi.TopicSorts...),
 		"--speed":              words("max", "original", "20x"),

@@ -33,6 +33,7 @@ type Config struct {
 	// reader reads at least one partition.
 	Selectivities []float64
 
+	Shapes  []string      // trees for RunShapes; may be empty
 	Heaps   []string      // queues of heapbench for Merge; may be empty
 	Repeat  int           // repetitions of each measurement, of which the median counts
 	MinTime time.Duration // least processor time of a measurement
@@ -47,6 +48,7 @@ func Default() Config {
 		Interleave:    Interleave{kind: random},
 		Readers:       []int{1},
 		Selectivities: []float64{0.01, 0.1, 0.5, 1},
+		Shapes:        Shapes(),
 		Heaps:         heapbench.Names(),
 		Repeat:        3,
 		MinTime:       20 * time.Millisecond,
@@ -73,6 +75,11 @@ func (c *Config) Validate() error {
 	for _, name := range c.Heaps {
 		if _, err := heapbench.New(name); err != nil {
 			errs = append(errs, err)
+		}
+	}
+	for _, name := range c.Shapes {
+		if trees[name] == nil {
+			errs = append(errs, fmt.Errorf("profile: unknown shape %q", name))
 		}
 	}
 	return errors.Join(errs...)

@@ -76,14 +76,14 @@ func TestStreams(t *testing.T) {
 	}
 }
 
-// TestShape checks the invariants of shape.
-func TestShape(t *testing.T) {
+// TestLayout checks the invariants of layout.
+func TestLayout(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := Config{
 			Messages: rapid.IntRange(1, 1<<22).Draw(t, "messages"),
 			Size:     rapid.IntRange(0, 1<<17).Draw(t, "size"),
 		}
-		s, size := c.shape(), record.PaddedSize(nil, c.Size)
+		s, size := c.layout(), record.PaddedSize(nil, c.Size)
 		perChunk := s.chunkBytes / (s.run * size) * s.run
 		if s.chunkBytes&(s.chunkBytes-1) != 0 || s.run < 1 || perChunk < 1 ||
 			s.messages != s.chunks*perChunk || s.messages < c.Messages {

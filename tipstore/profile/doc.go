@@ -1,6 +1,7 @@
 // Package profile measures what reading from the tip costs. It reads a part of the topics by the
 // index, by a linear scan, and as the cursor chooses, and it merges the same lists with each queue
-// of heapbench.
+// of heapbench. Run does so over many partitions. RunShapes reads trees of several shapes within
+// one partition, and reports which way the cursor took.
 //
 // It measures the code that serves clients: a topic table and stores in its own process. The rings
 // turn over three times before the first read. All methods read the same messages, and each pass

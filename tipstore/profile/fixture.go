@@ -21,22 +21,22 @@ const (
 	beginTime     = 1 << 60  // time of the first message in unix nanoseconds
 )
 
-// shape is the layout of a ring.
+// layout says how messages fill a ring.
 //
 // Invariant: a run fits into a chunk, and runs of equal size fill the ring exactly.
-type shape struct {
+type layout struct {
 	chunkBytes int
 	chunks     int
 	run        int // number of messages in an append
 	messages   int // number of messages in the full ring, at least Config.Messages
 }
 
-func (c *Config) shape() shape {
+func (c *Config) layout() layout {
 	size := record.PaddedSize(nil, c.Size)
 	chunk := max(c.Messages*size/ringChunks, minChunkBytes, size)
 	chunk = min(1<<bits.Len(uint(chunk-1)),
 		max(tipstore.DefaultChunkBytes, 1<<bits.Len(uint(size-1))))
-	s := shape{chunkBytes: chunk, run: min(runMessages, chunk/size, c.Messages)}
+	s := layout{chunkBytes: chunk, run: min(runMessages, chunk/size, c.Messages)}
 	perChunk := chunk / (s.run * size) * s.run
 	s.chunks = max(tipstore.MinChunks, (c.Messages+perChunk-1)/perChunk)
 	s.messages = s.chunks * perChunk
@@ -47,9 +47,9 @@ func (c *Config) shape() shape {
 type fixture struct {
 	config     *Config
 	partitions int
-	shape      shape
+	layout     layout
 	table      *topic.Table
-	ids        []topic.ID // by partition
+	ids        []topic.ID // by the number that the stream draws
 	class      []int      // class of each partition; a selection consists of classes 0 to i
 	classes    []int      // number of partitions in classes 0 to i
 	indexed    *tipstore.Store
@@ -66,13 +66,10 @@ type poolFigures struct {
 
 // newFixture opens the stores and creates their topics. The caller must close the fixture. The
 // topics of class i begin with "class-i/", so that readers can select a class by a single filter.
-func newFixture(c *Config, partitions int) (f *fixture, err error) {
-	f = &fixture{
+func newFixture(c *Config, partitions int) (*fixture, error) {
+	f := &fixture{
 		config:     c,
 		partitions: partitions,
-		shape:      c.shape(),
-		table:      topic.NewTable(partitions),
-		ids:        make([]topic.ID, partitions),
 		class:      make([]int, partitions),
 		classes:    c.classes(partitions),
 	}
@@ -83,24 +80,31 @@ func newFixture(c *Config, partitions int) (f *fixture, err error) {
 		}
 		f.class[p] = class
 	}
-	for p := range f.ids {
-		name := fmt.Sprintf("class-%d/partition-%d/topic", f.class[p], p)
-		if f.ids[p], _, err = f.table.Intern([]byte(name)); err != nil {
-			return nil, fmt.Errorf("profile: create a topic: %w", err)
+	return f, f.open(partitions, func(p int) string {
+		return fmt.Sprintf("class-%d/partition-%d/topic", f.class[p], p)
+	})
+}
+
+// open creates the topics name(0) to name(n-1), which may repeat, and opens the stores.
+func (f *fixture) open(n int, name func(int) string) (err error) {
+	f.layout, f.table, f.ids = f.config.layout(), topic.NewTable(n), make([]topic.ID, n)
+	for i := range f.ids {
+		if f.ids[i], _, err = f.table.Intern([]byte(name(i))); err != nil {
+			return fmt.Errorf("profile: create a topic: %w", err)
 		}
 	}
 	o := tipstore.Options{
-		SizeBytes:  int64(f.shape.chunks) * int64(f.shape.chunkBytes),
-		ChunkBytes: f.shape.chunkBytes,
+		SizeBytes:  int64(f.layout.chunks) * int64(f.layout.chunkBytes),
+		ChunkBytes: f.layout.chunkBytes,
 	}
 	if f.indexed, err = tipstore.Open(o, f.table); err != nil {
-		return nil, err
+		return err
 	}
 	o.IndexOff = true
 	if f.unindexed, err = tipstore.Open(o, f.table); err != nil {
-		return nil, errors.Join(err, f.indexed.Close())
+		return errors.Join(err, f.indexed.Close())
 	}
-	return f, nil
+	return nil
 }
 
 func (f *fixture) close() error { return errors.Join(f.indexed.Close(), f.unindexed.Close()) }
@@ -108,8 +112,8 @@ func (f *fixture) close() error { return errors.Join(f.indexed.Close(), f.uninde
 // fill fills the ring of the indexed store and turns it over. Then it appends the messages that are
 // left in that ring to the other store.
 func (f *fixture) fill(ctx context.Context) error {
-	full := f.shape.messages
-	s := newStream(f.config.Interleave, f.partitions)
+	full := f.layout.messages
+	s := newStream(f.config.Interleave, len(f.ids))
 	for range 1 + extraTurns {
 		if err := f.append(ctx, f.indexed, s, full); err != nil {
 			return err
@@ -119,7 +123,7 @@ func (f *fixture) fill(ctx context.Context) error {
 		f.pool.bytesPerMessage = float64(stats.IndexBytes) / float64(full)
 		f.pool.usedPerMessage = float64((stats.Blocks-stats.FreeBlocks)*blockBytes) / float64(full)
 	}
-	again := newStream(f.config.Interleave, f.partitions)
+	again := newStream(f.config.Interleave, len(f.ids))
 	again.skip(extraTurns * full)
 	return f.append(ctx, f.unindexed, again, full)
 }
@@ -136,7 +140,7 @@ func (f *fixture) append(ctx context.Context, store *tipstore.Store, s *stream, 
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		first, count := uint64(s.at)+1, min(left, f.shape.run)
+		first, count := uint64(s.at)+1, min(left, f.layout.run)
 		buf = buf[:0]
 		for range count {
 			buf, err = record.AppendRecord(buf, uint32(f.ids[s.next()]), nil, payload)
@@ -153,7 +157,7 @@ func (f *fixture) append(ctx context.Context, store *tipstore.Store, s *stream, 
 
 // from returns the seq at which readers start. They read to the end of the ring.
 func (f *fixture) from() uint64 {
-	return uint64((extraTurns+1)*f.shape.messages - f.config.Messages + 1)
+	return uint64((extraTurns+1)*f.layout.messages - f.config.Messages + 1)
 }
 
 // selection is what readers read.

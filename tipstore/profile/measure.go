@@ -24,7 +24,13 @@ func measure(ctx context.Context, sel selection, make newReader, readers int,
 	if err != nil {
 		return cost{}, err
 	}
-	began := time.Now()
+	return timePasses(ctx, sel, passes, minTime)
+}
+
+// timePasses is like measure, for readers that exist already.
+func timePasses(ctx context.Context, sel selection, passes []pass,
+	minTime time.Duration) (cost, error) {
+	readers, began := len(passes), time.Now()
 	cpuBegan, err := cpuTime()
 	if err != nil {
 		return cost{}, err
