@@ -24,4 +24,7 @@
 // Two environment variables change the tests. CANTUS_E2E_LONG=1 runs every case at its full size
 // and replays the whole recorded stream. That test is skipped if the stream is not in the folder
 // shared/data beside the module. CANTUS_E2E_SEED=n repeats one run of the property test.
+//
+// The benchmarks run a node as a separate process. They build its binary, unless CANTUS_E2E_BINARY
+// is the absolute path of one.
 package e2e

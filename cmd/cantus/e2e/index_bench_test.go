@@ -34,10 +34,7 @@ const (
 // It measures the CPU time of the node, which is a separate process, under load. Run it with
 // -benchtime 1x.
 func BenchmarkIndexBesidePublishing(b *testing.B) {
-	binary := filepath.Join(b.TempDir(), "cantus")
-	if err := launch.Build(".", binary, ""); err != nil {
-		b.Fatal(err)
-	}
+	binary := nodeBinary(b)
 	for _, index := range []string{"on", "off"} {
 		b.Run("index="+index, func(b *testing.B) {
 			for b.Loop() {
@@ -114,6 +111,18 @@ func recoverOften(b *testing.B, ctx context.Context, connect client.Options, i i
 			return
 		}
 	}
+}
+
+// nodeBinary returns the binary that CANTUS_E2E_BINARY names, or builds one.
+func nodeBinary(b *testing.B) string {
+	if binary := os.Getenv("CANTUS_E2E_BINARY"); binary != "" {
+		return binary
+	}
+	binary := filepath.Join(b.TempDir(), "cantus")
+	if err := launch.Build(".", binary, ""); err != nil {
+		b.Fatal(err)
+	}
+	return binary
 }
 
 // startNode starts a node in its own process. It returns the process and the client address.
