@@ -15,6 +15,7 @@ const (
 	costFilter  = 60 // merge: follow the path of a filter down the index
 	costGroup   = 5  // merge: see whether a list has new postings
 	costSource  = 50 // merge: find the first of them
+	costTag     = 2  // merge: pass a posting by its tag
 	costPosting = 30 // merge: find, load and deliver a record
 	costLevel   = 3  // merge: one level of the queue, per record
 
@@ -40,8 +41,8 @@ type choice struct {
 	spent    uint64 // cost of the merge, without its postings
 	postings uint64
 
-	several bool // there is more than one filter, so a list may be found twice
-	subtree bool // of the current filter
+	several bool         // there is more than one filter, so a list may be found twice
+	filter  topic.Anchor // the current one
 }
 
 // chooseLists makes the lists with the cursor's next matches the sources of m. It returns false if
@@ -62,7 +63,7 @@ func (r *read) chooseLists(m *merge) bool {
 	}
 	var buf pathBuffer
 	for _, a := range anchors {
-		ch.subtree = a.Subtree
+		ch.filter = a
 		if !ch.cheaper() || !ch.follow(&c.s.index.root, buf.pathTo(ch.table, a.Node)) {
 			return false
 		}
@@ -85,7 +86,7 @@ func (c *choice) follow(g *group, p path) bool {
 	}
 	for d := g.parts.Load(); d != nil; d = d.older.Load() {
 		slot := d.slotOf(c.table, p)
-		if slot == ownSlot && c.subtree {
+		if slot == ownSlot && c.filter.Subtree {
 			return c.takeBelow(g)
 		}
 		if part := d.slots[slot].Load(); part != nil && !c.follow(part, p) {
@@ -98,9 +99,9 @@ func (c *choice) follow(g *group, p path) bool {
 // covers reports whether the filter with path p may match some records of a list that is not empty,
 // and whether it matches all.
 func (c *choice) covers(g *group, p path) (some, all bool) {
-	top, node := topic.ID(g.top.Load()), p[len(p)-1]
-	if !c.subtree {
-		return p.has(c.table, top), g.single
+	top, node := topic.ID(g.top.Load()), c.filter.Node
+	if !c.filter.Subtree {
+		return p.has(c.table, top), g.single || top == node && c.table.TopicsBelow(node) == 1
 	}
 	for c.table.Depth(top) >= len(p) {
 		top = c.table.Parent(top)
@@ -126,16 +127,21 @@ func (c *choice) takeBelow(g *group) bool {
 
 // take makes a list a source, unless it is one already. all says that all its records match.
 func (c *choice) take(g *group, postings uint64, all bool) bool {
-	m := c.merge
-	if c.several {
-		// Even a list that matched one filter completely can be found again, if its top has moved.
-		if m.taken[g] {
-			return true
+	m, tags := c.merge, allTags
+	// Even a list that matched one filter completely can be found again, if its top has moved.
+	i, ok := m.taken[g]
+	if !ok {
+		if i = len(m.sources); c.several {
+			m.taken[g] = i
 		}
-		m.taken[g] = true
+		m.sources = append(m.sources, source{list: &g.list, ignored: allTags, partial: !all})
+		c.spent += costSource + costTag*postings
 	}
-	m.sources = append(m.sources, source{list: &g.list, partial: !all})
-	c.spent += costSource
-	c.postings += postings
+	if !all {
+		tags = tagsOf(c.table, c.filter)
+	}
+	src := &m.sources[i]
+	c.postings += postings * uint64(bits.OnesCount32(uint32(src.ignored&tags))) / tagCount
+	src.ignored &^= tags
 	return c.cheaper()
 }

@@ -171,7 +171,7 @@ func (x *index) add(id topic.ID, unit uint64) {
 		g = x.route(id)
 		*route = g
 	}
-	if g.add(&x.pool, unit) && !g.single {
+	if g.add(&x.pool, unit, tagOf(id)) && !g.single {
 		x.divideIfLong(g)
 	}
 }

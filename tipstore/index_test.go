@@ -137,7 +137,7 @@ func TestPriceInAnyTree(t *testing.T) {
 			}
 			r.view.Release()
 			st := w.store.Stats()
-			if vain := st.Filtered - before.Filtered; vain > n/100 || st.LinearReads > 0 {
+			if vain := st.Filtered - before.Filtered; vain > n/250 || st.LinearReads > 0 {
 				t.Errorf("%s, %s: %d records loaded in vain, %d scans", shape, filter, vain,
 					st.LinearReads)
 			}

@@ -139,9 +139,9 @@ func TestBlockClosesBeforeDeltaOverflows(t *testing.T) {
 	var x pool
 	var l list
 	x.open(true)
-	units := []uint64{1, 2, 1 << 31, 1<<32 - 1, 1 << 32, 1<<33 + 1, 1<<40 + 7, 1<<40 + 8}
+	units := []uint64{1, 2, maxDelta, maxDelta + 1, 1 << 32, 1<<33 + 1, 1<<40 + 7, 1<<40 + 8}
 	for _, unit := range units {
-		l.add(&x, unit)
+		l.add(&x, unit, 0)
 	}
 	src, want := source{list: &l}, uint64(1)
 	for i, unit := range units {
@@ -168,6 +168,20 @@ func TestBlockClosesBeforeDeltaOverflows(t *testing.T) {
 	}
 }
 
+// TestSparseListTakesSmallBlocks adds entries so far apart that large blocks would stay empty.
+func TestSparseListTakesSmallBlocks(t *testing.T) {
+	var p pool
+	var l list
+	p.open(true)
+	const n = 5000
+	for i := range uint64(n) {
+		l.add(&p, 1+i*maxDelta/20, 0)
+	}
+	if bytes := (p.total.Load() - p.spare.Load()) * cellUnits * unitBytes; bytes > 8*n {
+		t.Errorf("%d entries take %d bytes", n, bytes)
+	}
+}
+
 // TestBlockFreedDuringWalkBack gives a block to another list after a source has loaded the
 // reference to it.
 func TestBlockFreedDuringWalkBack(t *testing.T) {
@@ -175,12 +189,12 @@ func TestBlockFreedDuringWalkBack(t *testing.T) {
 	var l, other list
 	p.open(true)
 	for unit := range uint64(12) {
-		l.add(&p, unit+1)
+		l.add(&p, unit+1, 0)
 	}
 	link := p.ptr(ref(l.tail)).prev()
 	r := ref(*link)
 	l.drop(&p, 9)
-	if other.add(&p, 13); ref(other.head) != r {
+	if other.add(&p, 13, 0); ref(other.head) != r {
 		t.Fatal("the block was not reused")
 	}
 	if src := (source{list: &l}); src.enterBy(&p, r, link) {

@@ -2,7 +2,6 @@ package tipstore
 
 import (
 	"iter"
-	"math"
 	"sync/atomic"
 )
 
@@ -29,23 +28,25 @@ type list struct {
 func (l *list) entries() int { return int(l.closed.Load()) + int(l.count) }
 
 // add appends the unit of a record. It reports whether that began a block.
-func (l *list) add(p *pool, unit uint64) (extended bool) {
+func (l *list) add(p *pool, unit uint64, tag uint32) (extended bool) {
 	storeUnit(&l.last, unit)
 	delta := unit - l.base
-	if l.count == l.room || delta > math.MaxUint32 {
-		l.extend(p, unit)
+	if l.count == l.room || delta > maxDelta {
+		l.extend(p, unit, tag)
 		return true
 	}
-	storeEntry(p.ptr(ref(l.tail)).entry(uint32(l.count)), uint32(delta))
+	storeEntry(p.ptr(ref(l.tail)).entry(uint32(l.count)), uint32(delta)<<tagBits|tag)
 	l.count++
 	return false
 }
 
 // extend starts a new block with the unit of a record.
-func (l *list) extend(p *pool, unit uint64) {
-	class := classFor(l.closed.Add(uint32(l.count)))
+func (l *list) extend(p *pool, unit uint64, tag uint32) {
+	// At the pace of the last block, so many entries come until a delta overflows.
+	reach := uint64(l.count) * maxDelta / (unit - l.base)
+	class := classFor(uint32(min(uint64(l.closed.Add(uint32(l.count))), 2*reach)))
 	r, b := p.alloc(class, unit-1, ref(l.tail))
-	storeEntry(b.entry(0), 1)
+	storeEntry(b.entry(0), 1<<tagBits|tag)
 	if l.tail != 0 {
 		atomic.StoreUint32(p.ptr(ref(l.tail)).next(), uint32(r))
 	} else {
@@ -73,7 +74,7 @@ func (l *list) drop(p *pool, unit uint64) {
 		r := ref(l.head)
 		b := p.ptr(r)
 		entries := l.entriesIn(p, r)
-		if l.first.Load()+uint64(b.loadEntry(entries-1)) >= unit {
+		if l.first.Load()+uint64(b.loadDelta(entries-1)) >= unit {
 			return
 		}
 		next := b.loadNext()
@@ -99,7 +100,7 @@ func (l *list) entriesIn(p *pool, r ref) uint32 {
 	}
 	b := p.ptr(r)
 	_, n := b.loadBase()
-	for b.loadEntry(n-1) == 0 {
+	for b.loadDelta(n-1) == 0 {
 		n--
 	}
 	return n
@@ -112,7 +113,7 @@ func (l *list) units(p *pool) iter.Seq[uint64] {
 			b := p.ptr(r)
 			base, _ := b.loadBase()
 			for i := range l.entriesIn(p, r) {
-				if !yield(base + uint64(b.loadEntry(i))) {
+				if !yield(base + uint64(b.loadDelta(i))) {
 					return
 				}
 			}

@@ -31,7 +31,7 @@ type merge struct {
 	endSeq  uint64
 
 	sources []source
-	taken   map[*group]bool // see choice.take
+	taken   map[*group]int // index in sources, if there are several filters
 
 	queue   losertree.Tree
 	next, n int
@@ -76,7 +76,7 @@ func (r *read) beginMerge() bool {
 }
 
 // merges holds the memory of rounds that have ended.
-var merges = sync.Pool{New: func() any { return &merge{taken: map[*group]bool{}} }}
+var merges = sync.Pool{New: func() any { return &merge{taken: map[*group]int{}} }}
 
 // endMerge ends the cursor's round, if it has one.
 func (c *Cursor) endMerge() {

@@ -10,7 +10,8 @@ import (
 //	 0 u64 base   bits 0-61: unit of the first record, minus 1; bits 62-63: class
 //	 8 u32 next   reference to the list's next block, or 0
 //	12 u32 prev   reference to the block before it, or 0
-//	16 u32 delta  for each record its unit minus base, ascending; 0 means not written yet
+//	16 u32 entry  for each record; 0 means not written yet. Bits 5-31: delta, which is its unit
+//	              minus base, and ascends; bits 0-4: tag of its topic
 //	   ...
 //
 // A block of the largest class takes a whole cell of the pool. Smaller blocks share a cell, so that
@@ -67,6 +68,7 @@ func (b blockPtr) entry(i uint32) *uint32 {
 
 func (b blockPtr) loadNext() ref             { return ref(atomic.LoadUint32(b.next())) }
 func (b blockPtr) loadEntry(i uint32) uint32 { return atomic.LoadUint32(b.entry(i)) }
+func (b blockPtr) loadDelta(i uint32) uint32 { return b.loadEntry(i) >> tagBits }
 
 // loadBase returns the base and the number of entries that fit into the block.
 func (b blockPtr) loadBase() (base uint64, room uint32) {

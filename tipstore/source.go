@@ -21,8 +21,9 @@ import "sync/atomic"
 //  4. Blocks are freed in list order. If a block is still valid after the reader has loaded the
 //     next block's generation, the next one was valid too.
 //
-// Invariant: all entries of the list before the current place (block, next) are below every unit
-// sought so far. As long as gen has the value seen, the block still belongs to this list.
+// Invariant: all entries of the list before the current place (block, next) are ignored, or below
+// every unit sought so far. As long as gen has the value seen, the block still belongs to this
+// list.
 type source struct {
 	block   blockPtr // nil pointer if the source has no place yet
 	gen     *uint32  // generation of the block's cell
@@ -31,7 +32,8 @@ type source struct {
 	room    uint32   // number of entries that fit into the block
 	base    uint64
 	list    *list
-	partial bool // the list may hold records that do not match
+	ignored tagSet // entries with these tags are passed as if they were not there
+	partial bool   // the list may hold records that do not match
 }
 
 // valid reports whether the block was not freed since the source entered it.
@@ -130,15 +132,14 @@ func (s *source) skipInBlock(want uint64) (unit uint64, ok bool) {
 	lo, hi := s.next, s.room
 	if lo < hi {
 		// The next entry is usually the one.
-		delta := s.block.loadEntry(lo)
-		if delta == 0 || s.base+uint64(delta) >= want {
-			return s.base + uint64(delta), delta != 0
+		if delta := s.block.loadDelta(lo); delta == 0 || s.base+uint64(delta) >= want {
+			return s.peek()
 		}
 		lo++
 	}
 	for lo < hi {
 		mid := (lo + hi) / 2
-		if delta := s.block.loadEntry(mid); delta != 0 && s.base+uint64(delta) < want {
+		if delta := s.block.loadDelta(mid); delta != 0 && s.base+uint64(delta) < want {
 			lo = mid + 1
 		} else {
 			hi = mid
@@ -148,13 +149,14 @@ func (s *source) skipInBlock(want uint64) (unit uint64, ok bool) {
 	return s.peek()
 }
 
-// peek returns the current entry, if it is written.
+// peek passes ignored entries and returns the current one, if it is written.
 func (s *source) peek() (unit uint64, ok bool) {
-	if s.next >= s.room {
-		return 0, false
+	for ; s.next < s.room; s.next++ {
+		if e := s.block.loadEntry(s.next); e == 0 || s.ignored>>(e%tagCount)&1 == 0 {
+			return s.base + uint64(e>>tagBits), e != 0
+		}
 	}
-	delta := s.block.loadEntry(s.next)
-	return s.base + uint64(delta), delta != 0
+	return 0, false
 }
 
 // nextBlock moves to the next block if there is one and this block is exhausted.
