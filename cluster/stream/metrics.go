@@ -26,6 +26,8 @@ func (s *Stream) Measure(set *meter.Set) {
 		func() float64 { return float64(matches.Bytes()) })
 	set.Total("match_cache_evictions_total",
 		"Filters whose results were forgotten because of limits.match_cache.", matches.Evictions)
+	set.Value("last_values_bytes", "Memory kept between the pages of reads of last values.",
+		func() float64 { return float64(s.passes.memoryBytes()) })
 	meter.Add(set, lagCollector{s})
 	s.measureTip(set)
 	if s.history != nil {
