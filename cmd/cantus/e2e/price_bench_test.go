@@ -15,7 +15,7 @@ import (
 
 const (
 	priceRate   = 50_000 // messages per second in a phase
-	priceRounds = 3      // repetitions, of which the median counts
+	priceRounds = 5      // repetitions, of which the median counts
 	historyTip  = "CANTUS_TIP_SIZE=64MiB"
 )
 
@@ -97,7 +97,7 @@ func (n *priceNode) measureIdle(b *testing.B, f figures, filters []string) {
 		} else {
 			open()
 		}
-		time.Sleep(200 * time.Millisecond) // for the readers to begin to wait
+		time.Sleep(time.Duration(scaled(2200)) * time.Millisecond) // two ticks make them idle
 		n.phase(b, f, "", func(int) {})
 		heap, _ := n.memory(b)
 		f.add("busy-heap-B/sub", (heap-base)/float64(len(filters)))

@@ -23,7 +23,7 @@ import (
 const (
 	priceTenants  = 1000 // key k belongs to tenant k % priceTenants
 	perConnection = 1000 // subscriptions
-	priceOpeners  = 64   // goroutines that open subscriptions
+	priceOpeners  = 256  // goroutines that open subscriptions
 )
 
 // priceTree is a tree with the topics <root><tenant>/rows/<key>, and the binary that serves it.
@@ -230,9 +230,10 @@ func (n *priceNode) memory(b *testing.B) (heap, rss float64) {
 // opening measures the time of open, and the memory of the subscriptions that it opens.
 func (n *priceNode) opening(b *testing.B, f figures, subs int, open func()) {
 	heap, rss := n.memory(b)
-	began := time.Now()
+	began, cpu := time.Now(), cpuTime(b, n.process)
 	open()
 	f.add("open-ms", msSince(began))
+	f.add("open-cpu-ms", (cpuTime(b, n.process)-cpu).Seconds()*1000)
 	heapAfter, rssAfter := n.memory(b)
 	f.add("heap-B/sub", (heapAfter-heap)/float64(subs))
 	f.add("rss-B/sub", (rssAfter-rss)/float64(subs)) // too low if the load left free memory
@@ -257,10 +258,12 @@ func subscribeNow(b *testing.B, clients []*client.Client, filters []string) []*c
 // concurrently calls do(0) to do(count-1) on priceOpeners goroutines.
 func concurrently(b *testing.B, count int, do func(i int) error) {
 	var wg sync.WaitGroup
+	var taken atomic.Int64
+	next := func() int { return int(taken.Add(1)) - 1 }
 	errs := make([]error, priceOpeners)
 	for w := range errs {
 		wg.Go(func() {
-			for i := w; i < count && errs[w] == nil; i += priceOpeners {
+			for i := next(); i < count && errs[w] == nil; i = next() {
 				errs[w] = do(i)
 			}
 		})
