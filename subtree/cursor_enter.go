@@ -54,7 +54,7 @@ func (c *Cursor) addCovered(m *merge, f *file) error {
 			return &CorruptError{Op: "read", File: f.Name,
 				Rule: fmt.Sprintf("topic %d is not a partition of this stream", p.Node())}
 		}
-		if c.m.Coverage(part) == topic.CoverAll {
+		if c.m.Covers(part) {
 			m.AddPartition(p, c.scanned+1)
 		}
 		return nil

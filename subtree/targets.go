@@ -17,10 +17,10 @@ const defaultMaxListed = 1 << 16
 type targets struct {
 	nodes int // size of the topic table before the search
 
-	whole []topic.ID // nodes of the partitions with topic.CoverAll, ascending, unless wide
+	whole []topic.ID // nodes of the partitions that match as a whole, ascending, unless wide
 	wide  bool       // these are too many to list
 
-	partial []partialTarget // the partitions with topic.CoverSome, ascending
+	partial []partialTarget // the partitions that match in part, ascending
 	topics  histfile.Sieve  // has the topics that match in these
 
 	room int // how many more nodes may be listed

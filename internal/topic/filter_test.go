@@ -125,18 +125,6 @@ func TestFiltersLimits(t *testing.T) {
 	}
 }
 
-func TestFiltersAnyBelow(t *testing.T) {
-	fs := mustFilters(t, "a", "a-b/c", "a/b", "a/b/c/d", "b/**", "c.d")
-	for path, want := range map[string]bool{
-		"a": true, "a/b": true, "a/b/c": true, "a/b/c/d": false, "a-b": true, "b": false,
-		"c": false, "c.d": false, "d": false,
-	} {
-		if got := fs.anyBelow(path); got != want {
-			t.Errorf("anyBelow(%q) = %v", path, got)
-		}
-	}
-}
-
 func slowFilterValid(s string) bool {
 	if s == "**" {
 		return true

@@ -116,25 +116,3 @@ func (fs Filters) find(path string) (int, bool) {
 		return strings.Compare(f.path, p)
 	})
 }
-
-// anyBelow reports whether the path of any filter lies strictly below path.
-func (fs Filters) anyBelow(path string) bool {
-	i, _ := slices.BinarySearchFunc(fs, path, func(f Filter, p string) int {
-		return compareBelow(f.path, p)
-	})
-	return i < len(fs) && len(fs[i].path) > len(path) && within(fs[i].path, path)
-}
-
-// compareBelow compares a with b+"/" without building that string.
-func compareBelow(a, b string) int {
-	if len(a) <= len(b) {
-		if c := strings.Compare(a, b); c != 0 {
-			return c
-		}
-		return -1
-	}
-	if c := strings.Compare(a[:len(b)], b); c != 0 {
-		return c
-	}
-	return strings.Compare(a[len(b):], "/")
-}

@@ -6,21 +6,6 @@ import (
 	"sort"
 )
 
-// Coverage says how much of a partition a matcher matches.
-type Coverage uint8
-
-const (
-	// CoverNone means that no topic of the partition can ever match.
-	CoverNone Coverage = iota
-	// CoverSome means that some topics of the partition can match and others may not.
-	CoverSome
-	// CoverAll means that every topic of the partition matches, future topics included.
-	CoverAll
-)
-
-// String returns "none", "some" or "all".
-func (c Coverage) String() string { return [...]string{"none", "some", "all"}[c] }
-
 // Anchor is a filter whose path is a node of the table.
 type Anchor struct {
 	Node    ID
@@ -173,26 +158,16 @@ func (m *Matcher) anchorAt(id ID) verdict {
 	return topicMatch
 }
 
-// Coverage returns how much of a partition matches. The result for a partition never changes.
-func (m *Matcher) Coverage(p PartitionID) Coverage {
+// Covers reports whether every topic of a partition matches, future topics included.
+func (m *Matcher) Covers(p PartitionID) bool {
 	if m.all {
-		return CoverAll
+		return true
 	}
 	node := m.table.PartitionNode(p)
 	path := m.table.Name(node)
-	at, exact := m.filters.find(path)
-	switch {
-	case exact && m.filters[at].subtree, m.filters.coveredAbove(path):
-		return CoverAll
-	case m.table.Depth(node) == 1:
-		// The partition of a one-segment topic holds only that topic. Topics below it are in other
-		// partitions.
-		if exact {
-			return CoverAll
-		}
-		return CoverNone
-	case exact, m.filters.anyBelow(path):
-		return CoverSome
+	if at, ok := m.filters.find(path); ok {
+		// The partition of a one-segment topic holds only that topic.
+		return m.filters[at].subtree || m.table.Depth(node) == 1
 	}
-	return CoverNone
+	return m.filters.coveredAbove(path)
 }

@@ -284,32 +284,10 @@ func TestFiltersAgainstDefinition(t *testing.T) {
 	})
 }
 
-// slowCoverage is a simple implementation of Matcher.Coverage. It tries one topic of the partition
-// for each case that the filters can distinguish.
-func slowCoverage(filters []string, partition string) Coverage {
-	probes := []string{partition}
-	if strings.Contains(partition, "/") {
-		probes = append(probes, partition+"/never seen")
-		for _, f := range filters {
-			path := strings.TrimSuffix(f, "/**")
-			if strings.HasPrefix(path, partition+"/") {
-				probes = append(probes, path)
-			}
-		}
-	}
-	hits := 0
-	for _, p := range probes {
-		if slowMatchAny(filters, p) {
-			hits++
-		}
-	}
-	switch hits {
-	case 0:
-		return CoverNone
-	case len(probes):
-		return CoverAll
-	}
-	return CoverSome
+// slowCovers is a simple implementation of Matcher.Covers.
+func slowCovers(filters []string, partition string) bool {
+	return slowMatchAny(filters, partition) &&
+		(!strings.Contains(partition, "/") || slowMatchAny(filters, partition+"/never seen"))
 }
 
 // TestMatcherAgainstDefinition checks a matcher while the table grows, and one created afterwards.
@@ -352,9 +330,9 @@ func checkMatcher(t *rapid.T, m *Matcher, list []string) {
 	checkAnchors(t, m)
 	for p := range PartitionID(m.table.Partitions()) {
 		path := m.table.Name(m.table.PartitionNode(p))
-		c := slowCoverage(list, path)
-		if got := m.Coverage(p); got != c {
-			t.Fatalf("Coverage(%q) = %v, want %v, filters %q", path, got, c, list)
+		c := slowCovers(list, path)
+		if got := m.Covers(p); got != c {
+			t.Fatalf("Covers(%q) = %v, want %v, filters %q", path, got, c, list)
 		}
 	}
 }
