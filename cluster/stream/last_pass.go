@@ -15,6 +15,10 @@ import (
 // walkCost is about how many ids can be scanned in the time that walking to one topic takes.
 const walkCost = 8
 
+// maxListing is the number of passes over more than maxWalk topics that are made at the same time.
+// Each needs 36 bytes or more a topic before keptPasses counts it. Further queries wait.
+const maxListing = 4
+
 // lastPass reads a list of last messages in seq order, page by page. It holds neither files nor
 // memory of the tip between reads.
 type lastPass struct {
@@ -28,6 +32,14 @@ type lastPass struct {
 func (s *Stream) pageBySeq(ctx context.Context, q *LastQuery) (LastPage, error) {
 	key := passKey{strings.Join(q.Filters.Strings(), "\n"), q.Seq, q.After}
 	pass := s.passes.take(key)
+	if pass == nil && s.topicsUnder(q.Filters) > maxWalk {
+		select {
+		case s.listing <- struct{}{}:
+			defer func() { <-s.listing }()
+		case <-ctx.Done():
+			return LastPage{}, ctx.Err()
+		}
+	}
 	if pass == nil {
 		refs, err := s.lastRefs(ctx, s.allTopicsUnder(q.Filters), q.Filters, q.Seq)
 		if err != nil {

@@ -1,6 +1,8 @@
 package stream
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math/rand"
 	"slices"
@@ -68,4 +70,38 @@ func TestKeptPassesAreBounded(t *testing.T) {
 			}
 		}
 	})
+}
+
+// keyStream returns a stream with an empty message on each of n topics, and their names.
+func keyStream(t *testing.T, n int) (f *feeder, names []string) {
+	s, err := New(Options{Tip: tipstore.Options{ChunkBytes: 1 << 20, SizeBytes: 8 << 20}})
+	must.Do(t, err)
+	f = feederOf(s)
+	t.Cleanup(func() { f.Close(t) })
+	for i := range n {
+		names = append(names, fmt.Sprint("k/a/", i))
+	}
+	for batch := range slices.Chunk(names, 1000) {
+		must.Do(t, f.Publish(1, nil, batch...))
+	}
+	return f, names
+}
+
+// TestLargePassesWaitForTheirTurn: a new pass waits while others are made. A kept one does not.
+func TestLargePassesWaitForTheirTurn(t *testing.T) {
+	f, _ := keyStream(t, maxWalk+1)
+	q := LastQuery{Filters: allTopics, Count: 1, BySeq: true}
+	page, err := f.s.LastEach(t.Context(), q)
+	must.Do(t, err)
+	for range maxListing {
+		f.s.listing <- struct{}{}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+	defer cancel()
+	if _, err := f.s.LastEach(ctx, q); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("a new pass did not wait: %v", err)
+	}
+	q.Seq, q.After = page.Seq, page.Next
+	_, err = f.s.LastEach(t.Context(), q)
+	must.Do(t, err)
 }

@@ -39,6 +39,7 @@ type Stream struct {
 	history *history      // nil: no history is kept
 	sealed  chan struct{} // capacity 1: gets a value after a window was sealed
 	passes  keptPasses    // of LastEach
+	listing chan struct{} // has a value for each large pass that is being made
 
 	// readers is the number of open Readers and of point reads in progress. Close returns an error
 	// unless it is 0, because they would read memory that the tip has freed.
@@ -73,7 +74,8 @@ func Open(o Options) (*Stream, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: open the stream's tip: %w", err)
 	}
-	s := &Stream{table: table, tip: tip, sealed: make(chan struct{}, 1)}
+	s := &Stream{table: table, tip: tip, sealed: make(chan struct{}, 1),
+		listing: make(chan struct{}, maxListing)}
 	mo := fsm.Options{
 		Table:        table,
 		Log:          tip,
