@@ -88,23 +88,50 @@ func (s *Stream) pageByTopic(ctx context.Context, q *LastQuery) (LastPage, error
 	if err != nil {
 		return LastPage{}, err
 	}
-	for {
-		pass := lastPass{refs: refs}
-		list, err := pass.read(ctx, s, q)
-		if err != nil {
-			return LastPage{}, err
-		}
-		if len(pass.refs) == 0 {
-			slices.SortFunc(list, func(a, b Message) int {
-				return cmp.Compare(a.Record.Topic(), b.Record.Topic())
-			})
-			return LastPage{Seq: q.Seq, Messages: list, Next: next}, nil
-		}
-		// The messages do not fit, and those that were read are not the first by topic.
-		ids = ids[:max(1, min(len(ids)*3/4, len(ids)*len(list)/len(refs)))]
-		next = uint64(ids[len(ids)-1])
-		refs = slices.DeleteFunc(refs, func(r subtree.Ref) bool { return uint64(r.Topic) > next })
+	list, n, err := s.readFirstTopics(ctx, *q, ids, refs)
+	if err != nil {
+		return LastPage{}, err
 	}
+	if n < len(ids) {
+		next = uint64(ids[n-1])
+	}
+	slices.SortFunc(list, func(a, b Message) int {
+		return cmp.Compare(a.Record.Topic(), b.Record.Topic())
+	})
+	return LastPage{Seq: q.Seq, Messages: list, Next: next}, nil
+}
+
+// readFirstTopics returns the messages of ids[:n], which fit into a page. refs are for all ids.
+//
+// Messages are read in seq order, so a range of topics is of use only if all of it fits. The first
+// range shrinks until it does. One large message can make it far too short. So ranges that grow
+// follow it, until the page is half full.
+func (s *Stream) readFirstTopics(ctx context.Context, q LastQuery, ids []topic.ID,
+	refs []subtree.Ref) (all []Message, n int, err error) {
+	for step, half := len(ids), q.Bytes/2; n < len(ids) && q.Bytes > half; {
+		part := slices.DeleteFunc(slices.Clone(refs), func(r subtree.Ref) bool {
+			return r.Topic < ids[n] || r.Topic > ids[n+step-1]
+		})
+		pass := lastPass{refs: part}
+		list, err := pass.read(ctx, s, &q)
+		if err != nil {
+			return nil, 0, err
+		}
+		room := q.Bytes
+		for _, m := range list {
+			room -= len(m.Record) + len(m.Topic)
+		}
+		switch {
+		case len(all) > 0 && (len(pass.refs) > 0 || room < 0):
+			return all, n, nil
+		case len(pass.refs) > 0:
+			step = max(1, min(step*3/4, step*len(list)/len(part)))
+		default:
+			all, n, q.Bytes = append(all, list...), n+step, room
+			step = min(2*step, len(ids)-n)
+		}
+	}
+	return all, n, nil
 }
 
 // lastRefs returns the last message at or below upTo of each topic that has one, in seq order.

@@ -105,3 +105,19 @@ func TestLargePassesWaitForTheirTurn(t *testing.T) {
 	_, err = f.s.LastEach(t.Context(), q)
 	must.Do(t, err)
 }
+
+// TestOneLargeValueLeavesPagesLong: the oldest value fills a page and belongs to the last topic.
+func TestOneLargeValueLeavesPagesLong(t *testing.T) {
+	f, names := keyStream(t, 1000)
+	must.Do(t, f.Publish(1, make([]byte, DefaultLastBytes), names[999]))
+	must.Do(t, f.Publish(1, nil, names[:999]...))
+	q, pages, messages := LastQuery{Filters: allTopics}, 0, 0
+	for more := true; more; more = q.After != 0 {
+		page, err := f.s.LastEach(t.Context(), q)
+		must.Do(t, err)
+		q.After, pages, messages = page.Next, pages+1, messages+len(page.Messages)
+	}
+	if pages > 12 || messages != len(names) {
+		t.Errorf("%d messages in %d pages", messages, pages)
+	}
+}
