@@ -1,12 +1,16 @@
 package histfile
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/cantus-bus/cantus/internal/record"
 	"github.com/cantus-bus/cantus/internal/topic"
 )
+
+// errFound ends a pass over the partitions early.
+var errFound = errors.New("found")
 
 // MessageAt returns a copy of the record with the given seq, which must be in the file's range. It
 // decodes up to one block of every section.
@@ -15,6 +19,9 @@ func (r *Reader) MessageAt(f *File, seq uint64) (record.Record, error) {
 	err := r.EachPartition(f, seq, seq, func(p *Partition) (err error) {
 		for i := 0; i < len(p.sections) && rec == nil && err == nil; i++ {
 			rec, err = r.messageIn(f, &p.sections[i], seq)
+		}
+		if rec != nil {
+			return errFound
 		}
 		return err
 	})

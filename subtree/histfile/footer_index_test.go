@@ -44,3 +44,16 @@ func TestFooterDamagedAfterOpen(t *testing.T) {
 		}
 	}
 }
+
+// TestMessageAtStopsAtItsPartition: the rest of the footer is not read.
+func TestMessageAtStopsAtItsPartition(t *testing.T) {
+	const n = (heldPages + 1) * footerPageRows
+	s := newStream()
+	for i := range 2 * n {
+		s.add(t, fmt.Sprint("p/", i%n), nil)
+	}
+	f, r := s.write(t, vfs.NewMem(), s.window(), nil), newReader()
+	if _, err := r.MessageAt(f, seqOf(s.recs[n])); err != nil || r.Bytes > 1024 {
+		t.Errorf("%d bytes were read, %v", r.Bytes, err)
+	}
+}
