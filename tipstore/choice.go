@@ -34,6 +34,7 @@ func (s *Store) MergeAlways(on bool) { s.alwaysMerge = on }
 // writer removes one of these groups meanwhile, the tail has passed its records.
 type choice struct {
 	table *topic.Table
+	pool  *pool
 	merge *merge
 	from  uint64 // unit of the cursor
 
@@ -52,6 +53,7 @@ func (r *read) chooseLists(m *merge) bool {
 	anchors := c.m.Anchors()
 	ch := choice{
 		table:   c.s.table,
+		pool:    &c.s.index.pool,
 		merge:   m,
 		from:    unitOf(c.pos),
 		linear:  costRecord*(r.fenceSeq-c.posSeq+1) + (r.fencePos-c.pos)*costKiB/1024,
@@ -79,7 +81,7 @@ func (c *choice) cheaper() bool {
 
 // follow takes the lists of g, and of the groups below it, that the filter with path p needs.
 func (c *choice) follow(g *group, p path) bool {
-	if postings := g.estimate(c.from); postings > 0 {
+	if postings := g.estimate(c.pool, c.from); postings > 0 {
 		if some, all := c.covers(g, p); some && !c.take(g, postings, all) {
 			return false
 		}
@@ -116,7 +118,7 @@ func (c *choice) takeBelow(g *group) bool {
 			if c.spent += costGroup; c.spent >= c.linear {
 				return false
 			}
-			postings := part.estimate(c.from)
+			postings := part.estimate(c.pool, c.from)
 			if postings > 0 && !c.take(part, postings, true) || !c.takeBelow(part) {
 				return false
 			}

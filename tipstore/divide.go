@@ -20,7 +20,7 @@ type listSizes struct {
 	slots, fewestSlots int
 }
 
-var defaultListSizes = listSizes{share: 512, least: 128, most: 4096, slots: 2048, fewestSlots: 8}
+var defaultListSizes = listSizes{share: 512, least: 128, most: 8192, slots: 2048, fewestSlots: 8}
 
 // samples is how many records of a long list are looked at to find a heavy child.
 const samples = 32

@@ -165,3 +165,17 @@ func TestDividedOnlyWhileBusy(t *testing.T) {
 		}
 	}
 }
+
+// TestRareAfterBurst reads the few messages that a topic got after it was heavy.
+func TestRareAfterBurst(t *testing.T) {
+	skipLong(t)
+	w := newWriter(t, Options{ChunkBytes: 1 << 20})
+	w.fill(50_000, func(int) string { return "a/0" })
+	r := w.newReader(w.next(), "a/0")
+	w.fill(20_001, func(i int) string { return fmt.Sprint("a/", i%5000) })
+	must.Do(t, w.read(r, Limit{}))
+	defer r.view.Release()
+	if scans := w.store.Stats().LinearReads; r.view.Count != 5 || scans > 0 {
+		t.Errorf("%d messages by %d scans", r.view.Count, scans)
+	}
+}

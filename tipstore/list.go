@@ -121,17 +121,31 @@ func (l *list) units(p *pool) iter.Seq[uint64] {
 	}
 }
 
+// guessedEntries is the number of entries up to which a guess is good enough for estimate.
+const guessedEntries = 64
+
 // estimate returns about how many entries are at or above unit. It returns 0 only if there is none
 // below the fence that the caller has loaded.
-func (l *list) estimate(unit uint64) uint64 {
+func (l *list) estimate(p *pool, unit uint64) uint64 {
 	last := atomic.LoadUint64(&l.last)
 	if last < unit {
 		return 0
 	}
-	closed := l.closed.Load()
-	n := closed + classEntries[classFor(closed)]/2
-	if first := l.first.Load(); first < unit {
-		return 1 + uint64(float64(n)*float64(last-unit)/float64(last-first))
+	closed, first := l.closed.Load(), l.first.Load()
+	all := uint64(closed + classEntries[classFor(closed)]/2)
+	if first >= unit {
+		return all
 	}
-	return uint64(n)
+	guess := 1 + uint64(float64(all)*float64(last-unit)/float64(last-first))
+	if guess <= guessedEntries || guess > all-all/8 {
+		return guess
+	}
+	// The guess assumes an even pace, but the list may have had its burst before unit.
+	s := source{list: l}
+	if _, ok := s.seek(p, unit); !ok {
+		return 1
+	}
+	from := s.next
+	s.skipInBlock(last + 1)
+	return 1 + uint64(s.later+s.next-from)
 }

@@ -32,6 +32,7 @@ type source struct {
 	room    uint32   // number of entries that fit into the block
 	base    uint64
 	list    *list
+	later   uint32 // room of the blocks that start has walked back over
 	ignored tagSet // entries with these tags are passed as if they were not there
 	partial bool   // the list may hold records that do not match
 }
@@ -85,6 +86,7 @@ func (s *source) start(p *pool, want uint64) bool {
 // block was freed in the meantime.
 func (s *source) walkBack(p *pool, want uint64) bool {
 	for s.base >= want {
+		s.later += s.room
 		later := *s
 		r := ref(atomic.LoadUint32(later.block.prev()))
 		if valid := later.valid(); !valid || r == 0 {

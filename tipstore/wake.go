@@ -46,7 +46,11 @@ func (x *watches) wakeFrom(r *ring, pos uint64) {
 func (x *watches) wakeTopic(id topic.ID, seq uint64) {
 	for exact, subtree := x.visits.visitTopic(id); exact || subtree; {
 		if depth := x.table.Depth(id); x.atDepth[depth].Load() > 0 {
-			key := x.keyOf(x.table.Name(id), depth)
+			node := &x.visits.nodes[id]
+			if node.hash == 0 {
+				node.hash = x.hash(x.table.Name(id))
+			}
+			key := keyOf(node.hash, depth)
 			if exact {
 				x.wakeKey(key, seq)
 			}
@@ -82,17 +86,22 @@ func (x *watches) wakeChain(slot *watchSlot, seq uint64) {
 // Invariant: no stamp is above 2*epoch+1. If a node has a stamp of the current epoch, so have all
 // nodes above it.
 type visits struct {
-	epoch  uint32
-	stamps []uint32
+	epoch uint32
+	nodes []visit
+}
+
+type visit struct {
+	stamp uint32
+	hash  uint32 // of the node's path, which would be another cache miss; 0 until it is needed
 }
 
 // begin starts a publish in a tree with the given number of nodes.
 func (v *visits) begin(nodes int) {
-	if n := nodes - len(v.stamps); n > 0 {
-		v.stamps = append(v.stamps, make([]uint32, n)...)
+	if n := nodes - len(v.nodes); n > 0 {
+		v.nodes = append(v.nodes, make([]visit, n)...)
 	}
 	if v.epoch == math.MaxUint32/2 {
-		clear(v.stamps)
+		clear(v.nodes)
 		v.epoch = 0
 	}
 	v.epoch++
@@ -101,16 +110,16 @@ func (v *visits) begin(nodes int) {
 // visitTopic stamps the topic of a record. It reports whether the watches of the topic itself, and
 // whether those of the subtrees that contain it, have yet to be walked.
 func (v *visits) visitTopic(id topic.ID) (exact, subtree bool) {
-	old := v.stamps[id]
-	v.stamps[id] = 2*v.epoch + 1
+	old := v.nodes[id].stamp
+	v.nodes[id].stamp = 2*v.epoch + 1
 	return old != 2*v.epoch+1, old < 2*v.epoch
 }
 
 // visitParent stamps a node above a topic and reports whether this is its first visit.
 func (v *visits) visitParent(id topic.ID) bool {
-	if v.stamps[id] >= 2*v.epoch {
+	if v.nodes[id].stamp >= 2*v.epoch {
 		return false
 	}
-	v.stamps[id] = 2 * v.epoch
+	v.nodes[id].stamp = 2 * v.epoch
 	return true
 }

@@ -161,6 +161,18 @@ func TestWatchesAmongMany(t *testing.T) {
 	checkNoWatches(t, w.store)
 }
 
+// TestWatchClosesUnderWriter closes each watch while the writer is at its entry.
+func TestWatchClosesUnderWriter(t *testing.T) {
+	w := newWriter(t, Options{ChunkBytes: minChunkBytes})
+	var all [3]*Watch
+	for i := range all {
+		all[i] = w.store.NewWatch(mustFilters(t, "a"), func() { all[i].Close() })
+		all[i].Arm(0)
+	}
+	w.fill(1, func(int) string { return "a" })
+	checkNoWatches(t, w.store)
+}
+
 // TestWatchOfMessagesThatWereNeverVisible checks that a watch does not take messages for quiet that
 // the writer could not look at.
 func TestWatchOfMessagesThatWereNeverVisible(t *testing.T) {

@@ -33,7 +33,7 @@ type watches struct {
 // watchKey stands for a filter. If two filters have the same key, their readers are woken more
 // often than necessary, and nothing else happens.
 //
-//	bits 8-63 hash of the path, bit 7 always set, bit 6 subtree, bits 0-5 segments of the path
+//	bits 8-39 hash of the path, bit 7 always set, bit 6 subtree, bits 0-5 segments of the path
 type watchKey uint64
 
 const (
@@ -41,9 +41,9 @@ const (
 	keyDepth            = keySubtree - 1
 )
 
-func (x *watches) keyOf(path string, depth int) watchKey {
-	return watchKey(maphash.String(x.seed, path)<<8 | 1<<7 | uint64(depth))
-}
+func (x *watches) hash(path string) uint32 { return uint32(maphash.String(x.seed, path)) }
+
+func keyOf(hash uint32, depth int) watchKey { return watchKey(hash)<<8 | 1<<7 | watchKey(depth) }
 
 // watchEntry is a filter in the chain of its key. New entries go to the front. A removed entry
 // keeps its next, so the writer gets from there to all older entries that remain.
@@ -85,7 +85,7 @@ func (x *watches) register(w *Watch, fs topic.Filters) {
 	w.entries = make([]watchEntry, len(fs))
 	for i, f := range fs {
 		e, path := &w.entries[i], f.Path()
-		e.watch, e.key = w, x.keyOf(path, strings.Count(path, "/")+min(len(path), 1))
+		e.watch, e.key = w, keyOf(x.hash(path), strings.Count(path, "/")+min(len(path), 1))
 		if f.Subtree() {
 			e.key |= keySubtree
 		}
