@@ -143,12 +143,12 @@ func (e *eventStream) run(ctx context.Context) {
 
 // sendNew sends everything that is there now. It returns true if the event stream has ended.
 func (e *eventStream) sendNew(ctx context.Context) (ended bool) {
+	_, last := e.server.node.Stream().Tip().Bounds() // after Arm: later matches wake the stream
 	for ctx.Err() == nil {
 		if err := e.server.refusal(); err != nil {
 			e.fail(err)
 			return true
 		}
-		before := e.reader.Position()
 		limit := tipstore.Limit{Bytes: readBytes}
 		if e.left > 0 {
 			limit.Count = e.left
@@ -157,7 +157,6 @@ func (e *eventStream) sendNew(ctx context.Context) (ended bool) {
 			e.fail(err)
 			return true
 		}
-		count := e.view.Count
 		e.addMessages()
 		e.view.Release()
 		if e.left == 0 {
@@ -169,7 +168,7 @@ func (e *eventStream) sendNew(ctx context.Context) (ended bool) {
 		if e.sendCaughtUp() && e.toCaughtUp {
 			return true
 		}
-		if count == 0 && e.reader.Position() == before {
+		if e.reader.Position() >= last {
 			return false
 		}
 	}
