@@ -87,3 +87,19 @@ func TestCommonProgressDoesNotOvertakeMatch(t *testing.T) {
 		p.expect(wire.TData)
 	})
 }
+
+// TestNotIdleBeforeMatch is the same for a subscription that the tick would have made idle.
+func TestNotIdleBeforeMatch(t *testing.T) {
+	bubble.Test(t, t.Name(), func(t *testing.T) {
+		f := start(t, piped, func(s *setup) { s.options.Heartbeat = time.Hour })
+		p := f.idleClient(0)
+		p.read(1, wire.Subscribe{Filters: []string{"a"}})
+		time.Sleep(1500 * time.Millisecond)
+		p.send(frame(wire.TPing))
+		synctest.Wait()
+		f.publish(message{"a", "x"})
+		time.Sleep(time.Second)
+		p.expect(wire.TPong)
+		p.expect(wire.TData)
+	})
+}
