@@ -75,7 +75,7 @@ func (r *read) chooseLists(m *merge) bool {
 
 // cheaper reports whether the merge costs less than the scan so far.
 func (c *choice) cheaper() bool {
-	levels := uint64(bits.Len(uint(len(c.merge.sources))))
+	levels := uint64(bits.Len(uint(len(c.merge.sources) + len(c.merge.singles))))
 	return c.spent+c.postings*(costPosting+costLevel*levels-costPiece) < c.linear
 }
 
@@ -111,20 +111,27 @@ func (c *choice) covers(g *group, p path) (some, all bool) {
 	return p.has(c.table, top), top == node
 }
 
-// takeBelow takes the lists of all groups below g.
+// takeBelow takes the lists of all groups below g. The path of no other filter leads to them.
 func (c *choice) takeBelow(g *group) bool {
 	for d := g.parts.Load(); d != nil; d = d.older.Load() {
+		if c.spent += costGroup * uint64(d.used.Load()); !c.cheaper() {
+			return false
+		}
 		for part := range d.all() {
-			if c.spent += costGroup; c.spent >= c.linear {
+			switch unit, only := part.newest(c.from); {
+			case unit < c.from:
+			case only:
+				c.merge.singles = append(c.merge.singles, unit)
+				c.postings++
+			case !c.take(part, part.estimate(c.pool, c.from), true):
 				return false
 			}
-			postings := part.estimate(c.pool, c.from)
-			if postings > 0 && !c.take(part, postings, true) || !c.takeBelow(part) {
+			if part.parts.Load() != nil && !c.takeBelow(part) {
 				return false
 			}
 		}
 	}
-	return true
+	return c.cheaper()
 }
 
 // take makes a list a source, unless it is one already. all says that all its records match.

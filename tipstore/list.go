@@ -12,6 +12,7 @@ import (
 // of the list. Every block holds an entry before it is linked.
 type list struct {
 	last       uint64 // unit of the newest entry; see storeUnit
+	beforeLast uint64 // unit of the entry before it; stored first
 	head, tail uint32 // oldest and newest block; loaded and stored atomically
 
 	// Only the writer uses these three.
@@ -29,6 +30,7 @@ func (l *list) entries() int { return int(l.closed.Load()) + int(l.count) }
 
 // add appends the unit of a record. It reports whether that began a block.
 func (l *list) add(p *pool, unit uint64, tag uint32) (extended bool) {
+	storeUnit(&l.beforeLast, l.last)
 	storeUnit(&l.last, unit)
 	delta := unit - l.base
 	if l.count == l.room || delta > maxDelta {
@@ -119,6 +121,13 @@ func (l *list) units(p *pool) iter.Seq[uint64] {
 			}
 		}
 	}
+}
+
+// newest returns the newest entry, and whether all others are below unit. That is the usual case
+// for a reader at the fence, who then need not look into the blocks.
+func (l *list) newest(unit uint64) (last uint64, only bool) {
+	last = atomic.LoadUint64(&l.last)
+	return last, atomic.LoadUint64(&l.beforeLast) < unit
 }
 
 // guessedEntries is the number of entries up to which a guess is good enough for estimate.

@@ -17,6 +17,9 @@ const (
 	// skipCost is how many bytes of the scan limit a record costs that is in the merged lists but
 	// does not match.
 	skipCost = 64
+
+	// noSource is the id in the queue of a key that nothing follows.
+	noSource = ^uint32(0)
 )
 
 // merge is one round of an n-way merge of posting lists. A round takes the current fence, finds the
@@ -31,6 +34,7 @@ type merge struct {
 	endSeq  uint64
 
 	sources []source
+	singles []uint64       // units of matches that were the only new entries of their lists
 	taken   map[*group]int // index in sources, if there are several filters
 
 	queue   losertree.Tree
@@ -64,11 +68,16 @@ func (r *read) beginMerge() bool {
 	m.next, m.n = 0, 0
 	m.endUnit, m.endPos, m.endSeq = unitOf(r.fencePos), r.fencePos, r.fenceSeq
 	from := unitOf(c.pos)
-	m.queue.Reset(len(m.sources), key(from, false), key(m.endUnit, false))
+	m.queue.Reset(len(m.sources)+len(m.singles), key(from, false), key(m.endUnit, false))
 	for i := range m.sources {
 		src := &m.sources[i]
 		if unit, ok := src.seek(&c.s.index.pool, from); ok && unit < m.endUnit {
 			m.queue.Add(key(unit, src.partial), uint32(i))
+		}
+	}
+	for _, unit := range m.singles {
+		if unit < m.endUnit {
+			m.queue.Add(key(unit, false), noSource)
 		}
 	}
 	m.queue.Build()
@@ -86,7 +95,7 @@ func (c *Cursor) endMerge() {
 	}
 	clear(m.sources)
 	clear(m.taken)
-	c.merge, m.sources = nil, m.sources[:0]
+	c.merge, m.sources, m.singles = nil, m.sources[:0], m.singles[:0]
 	merges.Put(m)
 }
 
@@ -124,12 +133,12 @@ func (r *read) merge() {
 // replaying the tournament.
 func (m *merge) fill(p *pool) {
 	m.next, m.n = 0, 0
-	last, lead := ^uint32(0), uint64(0)
+	last, lead := noSource, uint64(0)
 	for m.n < mergeBatch && !m.queue.Empty() {
 		key, i := m.queue.Top()
 		m.batch[m.n] = key
 		m.n++
-		if i == last {
+		if i == last && i != noSource {
 			lead = m.queue.Lead()
 		} else {
 			last, lead = i, 0
@@ -155,6 +164,9 @@ func (m *merge) fill(p *pool) {
 // writer has freed the list's block, the source may return any unit. advance accepts only ascending
 // ones, because the queue relies on that.
 func (m *merge) advance(p *pool, i uint32, key uint64) (next uint64, ok bool) {
+	if i == noSource {
+		return 0, false
+	}
 	unit, ok := m.sources[i].advance(p, key>>1)
 	return unit<<1 | key&1, ok && unit > key>>1 && unit < m.endUnit
 }
