@@ -1,5 +1,4 @@
-// Package tipstore keeps the tip, the recent part of the stream, in memory and indexes it by
-// partition. A partition is all topics with the same first two segments.
+// Package tipstore keeps the tip, the recent part of the stream, in memory and indexes it by topic.
 //
 // A Store is a ring of fixed-size chunks of memory outside the Go heap. One writer appends
 // validated runs of records and then moves a fence. Any number of readers see all records below the
@@ -7,11 +6,11 @@
 // reader costs no memory and never makes the writer wait. A read returns a View: pieces of the ring
 // itself, pinned until the reader releases them.
 //
-// Each partition has a posting list: the positions of its records, four bytes each, in blocks of a
-// shared pool. A cursor over a part of the topic tree either merges the lists of the partitions
-// that its matcher accepts, or scans the ring and skips what does not match, whichever is cheaper.
-// SetFloor keeps messages in memory until they are archived. A Watch wakes a sleeping reader when a
-// matching message is published.
+// The index has posting lists: the positions of records, four bytes each, in blocks of a shared
+// pool. Heavy topics and subtrees have lists of their own, and small ones share. A cursor over a
+// part of the topic tree either merges the lists that may hold its matches, or scans the ring and
+// skips what does not match, whichever is cheaper. SetFloor keeps messages in memory until they are
+// archived. A Watch wakes a sleeping reader when a matching message is published.
 //
 // The package promises that
 //

@@ -1,8 +1,7 @@
 // Package topic defines valid topic names and filters over topics. It also holds the topic table,
 // which numbers the nodes of the topic tree and counts what was published to each.
 //
-// A partition is all topics with the same first two segments. The stores of messages keep them by
-// partition.
+// A partition is all topics with the same first two segments. History keeps messages by partition.
 //
 // Guarantees:
 //   - The same sequence of Intern and Add calls gives the same ids, partitions and digest on every
