@@ -66,6 +66,7 @@ given.`,
 		},
 	}
 	cmd.Flags().IntVar(&limit, "limit", 100, "partitions or generations to show; 0: all")
+	bound(cmd.Flags(), "limit", &limit, 0, 1_000_000)
 	cmd.Flags().StringVar(&q.After, "after", "", "continue where the page before ended")
 	return cmd
 }
