@@ -7,7 +7,8 @@ import (
 	"github.com/cantus-bus/cantus/internal/topic"
 )
 
-// Costs in nanoseconds, measured on one core of a server (see DESIGN.md). Only their ratios matter.
+// Estimated costs in nanoseconds. Only their ratios matter. "cantus bench tip" shows how good the
+// choices are.
 const (
 	costRecord  = 9  // linear: go to the next record and ask the matcher
 	costKiB     = 40 // linear: load a KiB of the ring

@@ -191,6 +191,8 @@ func BenchmarkMatch(b *testing.B) {
 		})
 		b.Run("first/"+c.name, func(b *testing.B) {
 			for b.Loop() {
+				t.MatchCache().SetLimit(0) // forget the last turn
+				t.MatchCache().SetLimit(DefaultMatchCacheBytes)
 				m := NewMatcher(t, c.fs)
 				for id := range ID(nodes) {
 					m.Match(id)
