@@ -4,7 +4,6 @@ import (
 	"container/list"
 	"slices"
 	"sort"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -83,7 +82,7 @@ func newGroups(limit int64) *groups {
 
 // join adds a cursor to the group for its filters in a file.
 func (x *groups) join(f *file, m *topic.Matcher) *group {
-	key := groupKey{f, strings.Join(m.Filters().Strings(), "\n")} // filters contain no line break
+	key := groupKey{f, m.Filters().Key()}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	g := x.mu.all[key]

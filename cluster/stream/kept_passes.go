@@ -29,7 +29,7 @@ type keptPasses struct {
 
 // passKey identifies the page that a pass reads next.
 type passKey struct {
-	filters    string // joined by line breaks, which they cannot contain
+	filters    string // see topic.Filters.Key
 	seq, after uint64
 }
 

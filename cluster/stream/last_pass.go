@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"strings"
 
 	"github.com/cantus-bus/cantus/internal/record"
 	"github.com/cantus-bus/cantus/internal/topic"
@@ -30,7 +29,7 @@ type lastPass struct {
 // pageBySeq returns a page in the order of seqs. It continues the pass of the page before, if this
 // node has kept it.
 func (s *Stream) pageBySeq(ctx context.Context, q *LastQuery) (LastPage, error) {
-	key := passKey{strings.Join(q.Filters.Strings(), "\n"), q.Seq, q.After}
+	key := passKey{q.Filters.Key(), q.Seq, q.After}
 	pass := s.passes.take(key)
 	if pass == nil && s.topicsUnder(q.Filters) > maxWalk {
 		select {

@@ -110,6 +110,11 @@ func (fs Filters) Strings() []string {
 	return out
 }
 
+// Key returns a string that is equal only for equal filters, for use in maps.
+func (fs Filters) Key() string {
+	return strings.Join(fs.Strings(), "\n") // filters contain no line break
+}
+
 // find searches for the filter with the given path.
 func (fs Filters) find(path string) (int, bool) {
 	return slices.BinarySearchFunc(fs, path, func(f Filter, p string) int {

@@ -2,7 +2,6 @@ package topic
 
 import (
 	"container/list"
-	"strings"
 	"sync"
 	"sync/atomic"
 )
@@ -85,7 +84,7 @@ func (c *MatchCache) Evictions() uint64 {
 // memoOf returns the memo for fs, with a place for each of the nodes. If there is none yet, it
 // makes one if the caller's misses are worth it, and returns nil otherwise.
 func (c *MatchCache) memoOf(fs Filters, nodes, misses int) *memo {
-	key := strings.Join(fs.Strings(), "\n")      // filters contain no line break
+	key := fs.Key()
 	words := (nodes+nodes/4)/verdictsPerWord + 1 // the table may grow
 	bytes := int64(4*words + len(key) + memoOverhead)
 	c.mu.Lock()
