@@ -18,16 +18,16 @@ const (
 	// does not match.
 	skipCost = 64
 
-	// noSource is the id in the queue of a key that nothing follows.
-	noSource = ^uint32(0)
+	// noKey follows the last key of a source in a round. It is above all keys.
+	noKey = ^uint64(0)
 )
 
 // merge is one round of an n-way merge of posting lists. A round takes the current fence, finds the
 // lists with matches below it, and merges them until they are drained, in as many reads as that
 // takes. Between rounds a cursor knows nothing about lists, so the index may change as it likes.
 //
-// Invariant: the queue and batch[next:n] together lead to all records in the sources' lists from
-// the cursor's position to the end of the round.
+// Invariant: the queue, ahead and batch[next:n] together lead to all records in the sources' lists
+// from the cursor's position to the end of the round.
 type merge struct {
 	endUnit uint64 // end of the round: the fence as unit, position and last seq
 	endPos  uint64
@@ -37,7 +37,11 @@ type merge struct {
 	singles []uint64       // units of matches that were the only new entries of their lists
 	taken   map[*group]int // index in sources, if there are several filters
 
-	queue   losertree.Tree
+	// The queue has the next key of each source and single, and ahead has the key after that. So a
+	// game of the queue need not wait for a load from a list.
+	queue losertree.Tree
+	ahead []uint64
+
 	next, n int
 	batch   [mergeBatch]uint64 // keys: see key
 	sizes   [mergeBatch]uint32 // bytes of the records
@@ -67,21 +71,31 @@ func (r *read) beginMerge() bool {
 	}
 	m.next, m.n = 0, 0
 	m.endUnit, m.endPos, m.endSeq = unitOf(r.fencePos), r.fencePos, r.fenceSeq
-	from := unitOf(c.pos)
+	m.enqueue(&c.s.index.pool, unitOf(c.pos))
+	return true
+}
+
+// enqueue builds the queue from the first key of each source at or above the unit from, and from
+// the singles.
+func (m *merge) enqueue(p *pool, from uint64) {
+	m.ahead = m.ahead[:0]
 	m.queue.Reset(len(m.sources)+len(m.singles), key(from, false), key(m.endUnit, false))
 	for i := range m.sources {
 		src := &m.sources[i]
-		if unit, ok := src.seek(&c.s.index.pool, from); ok && unit < m.endUnit {
-			m.queue.Add(key(unit, src.partial), uint32(i))
+		m.ahead = append(m.ahead, noKey)
+		if unit, ok := src.seek(p, from); ok && unit < m.endUnit {
+			first := key(unit, src.partial)
+			m.queue.Add(first, uint32(i))
+			m.ahead[i] = m.after(p, src, first)
 		}
 	}
+	m.ahead = append(m.ahead, noKey) // for all singles
 	for _, unit := range m.singles {
 		if unit < m.endUnit {
-			m.queue.Add(key(unit, false), noSource)
+			m.queue.Add(key(unit, false), uint32(len(m.sources)))
 		}
 	}
 	m.queue.Build()
-	return true
 }
 
 // merges holds the memory of rounds that have ended.
@@ -128,47 +142,51 @@ func (r *read) merge() {
 	}
 }
 
-// fill takes the next batch of keys from the queue. A list that wins twice in a row is likely to
-// win again. So fill asks the queue how far that list leads and takes its keys up to there without
-// replaying the tournament.
+// fill takes the next batch of keys from the queue. A list that wins three times in a row is likely
+// to win again. So fill asks the queue how far that list leads and takes its keys up to there
+// without replaying the tournament.
 func (m *merge) fill(p *pool) {
-	m.next, m.n = 0, 0
-	last, lead := noSource, uint64(0)
-	for m.n < mergeBatch && !m.queue.Empty() {
+	n, last, beforeLast := 0, ^uint32(0), ^uint32(0)
+	for n < mergeBatch && !m.queue.Empty() {
 		key, i := m.queue.Top()
-		m.batch[m.n] = key
-		m.n++
-		if i == last && i != noSource {
-			lead = m.queue.Lead()
-		} else {
-			last, lead = i, 0
-		}
-		for {
-			next, ok := m.advance(p, i, key)
-			if !ok {
-				m.queue.Pop()
-				break
+		m.batch[n], key = key, m.ahead[i]
+		n++
+		// One comparison for both, because the first of two would often be mispredicted.
+		if (i^last)|(i^beforeLast) == 0 && key != noKey || bugs.Merge {
+			lead := m.queue.Lead()
+			if bugs.Merge {
+				lead = noKey
 			}
-			if next >= lead && !bugs.Merge || m.n == mergeBatch {
-				m.queue.Replace(next)
-				break
+			for ; key < lead && n < mergeBatch; n++ {
+				m.batch[n], key = key, m.after(p, &m.sources[i], key)
 			}
-			key = next
-			m.batch[m.n] = key
-			m.n++
 		}
+		beforeLast, last = last, i
+		if key == noKey {
+			m.queue.Pop()
+			continue
+		}
+		m.queue.Replace(key)
+		m.ahead[i] = m.after(p, &m.sources[i], key)
 	}
+	m.next, m.n = 0, n
 }
 
-// advance moves source i past key and returns its next key below the end of the round. If the
-// writer has freed the list's block, the source may return any unit. advance accepts only ascending
-// ones, because the queue relies on that.
-func (m *merge) advance(p *pool, i uint32, key uint64) (next uint64, ok bool) {
-	if i == noSource {
-		return 0, false
+// after moves a source past key, its current entry, and returns its next key in the round, or
+// noKey.
+//
+// The caller must check afterwards that the tail has not passed key. If it has, the source may
+// return any unit. after accepts only ascending ones, because the queue relies on that.
+func (m *merge) after(p *pool, s *source, key uint64) uint64 {
+	s.next++
+	unit, ok := s.peek()
+	if !ok {
+		unit, ok = s.seek(p, key>>1+1)
 	}
-	unit, ok := m.sources[i].advance(p, key>>1)
-	return unit<<1 | key&1, ok && unit > key>>1 && unit < m.endUnit
+	if !ok || unit <= key>>1 || unit >= m.endUnit {
+		return noKey
+	}
+	return unit<<1 | key&1
 }
 
 // loadSizes loads the sizes of all records in the batch, one directly after the other, so that the

@@ -181,14 +181,3 @@ func (s *source) nextBlock(p *pool) (moved, valid bool) {
 	// been freed either when its generation was loaded.
 	return true, atomic.LoadUint32(gen) == seen
 }
-
-// advance moves past the current entry, which is unit, and returns the next one, if there is any.
-// The caller must check afterwards that the tail has not passed unit. Until then the result may be
-// wrong, but using it is safe.
-func (s *source) advance(p *pool, unit uint64) (next uint64, ok bool) {
-	s.next++
-	if next, ok = s.peek(); ok {
-		return next, true
-	}
-	return s.seek(p, unit+1)
-}
