@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	priceRate   = 50_000 // messages per second in a phase
+	priceRate   = 50_000 // messages per second of a steadyLoad
 	priceRounds = 5      // repetitions, of which the median counts
 	historyTip  = "CANTUS_TIP_SIZE=64MiB"
 )
@@ -55,59 +55,75 @@ func anyBusyKey(int) int { return rand.N(busyKeys()) }
 
 func inOrder(i int) int { return i }
 
-// phase publishes to the busy keys for two seconds, and adds figures whose units begin with prefix.
-// It calls done with the number of messages before it reads the CPU time.
-func (n *priceNode) phase(b *testing.B, f figures, prefix string, done func(messages int)) {
-	count, before, began := scaled(2*priceRate), cpuTime(b, n.process), time.Now()
-	acks := n.publish(b, count, priceRate, anyBusyKey)
-	f.add(prefix+"msgs/s", float64(count)/time.Since(began).Seconds())
+// steadyLoad sums up some seconds of publishing at priceRate.
+type steadyLoad struct {
+	messages  int
+	took, cpu time.Duration
+	acks      []float64
+}
+
+// run publishes to the busy keys. It calls done with the number of messages before it reads the CPU
+// time.
+func (l *steadyLoad) run(b *testing.B, n *priceNode, seconds int, done func(messages int)) {
+	count, before, began := scaled(seconds*priceRate), cpuTime(b, n.process), time.Now()
+	l.acks = append(l.acks, n.publish(b, count, priceRate, anyBusyKey)...)
+	l.messages, l.took = l.messages+count, l.took+time.Since(began)
 	done(count)
-	f.add(prefix+"cpu-µs/msg", (cpuTime(b, n.process)-before).Seconds()*1e6/float64(count))
-	f.add(prefix+"ack-p99-ms", percentile(acks, 99))
+	l.cpu += cpuTime(b, n.process) - before
+}
+
+// report adds figures whose units begin with prefix.
+func (l *steadyLoad) report(f figures, prefix string) {
+	f.add(prefix+"msgs/s", float64(l.messages)/l.took.Seconds())
+	f.add(prefix+"cpu-µs/msg", l.cpu.Seconds()*1e6/float64(l.messages))
+	f.add(prefix+"ack-p99-ms", percentile(l.acks, 99))
 }
 
 // priceIdle measures subscriptions to siblings of the busy keys, which are silent or do not exist.
-// Each case has a new node, so that it cannot reuse the memory of another.
 func priceIdle(b *testing.B, t priceTree) {
-	for _, subs := range []int{1000, 100_000} {
-		for _, kind := range []string{"silent", "absent"} {
-			runCase(b, fmt.Sprintf("subs=%d/topics=%s", subs, kind), func(b *testing.B, f figures) {
-				n, existing := t.start(b, busyKeys()+scaled(subs)), busyKeys()
+	for _, kind := range []string{"silent", "absent"} {
+		runCase(b, "subs=100000/topics="+kind, func(b *testing.B, f figures) {
+			start := func() *priceNode {
+				n, existing := t.start(b, busyKeys()+scaled(100_000)), busyKeys()
 				if kind == "silent" {
 					existing = len(n.topics)
 				}
 				n.publish(b, existing, 0, inOrder)
-				n.measureIdle(b, f, n.topics[busyKeys():])
-			})
-		}
+				n.settle(b)
+				return n
+			}
+			measureIdle(b, f, start(), start())
+		})
 	}
 }
 
-// measureIdle alternates phases without subscriptions ("base-") and with them. The connections stay
-// open in both. The figure busy-heap-B/sub includes what subscriptions gather during a phase.
-func (n *priceNode) measureIdle(b *testing.B, f figures, filters []string) {
+// measureIdle compares a node with subscriptions and an equal one without. They take turns each
+// second, so that both meet the same noise. A round is long enough to include garbage collections
+// and the sealing of a window, which decide the 99th percentile.
+func measureIdle(b *testing.B, f figures, n, base *priceNode) {
+	filters := n.topics[busyKeys():]
+	base.connect(b, len(filters))
 	clients := n.connect(b, len(filters))
-	for round := range priceRounds {
-		n.settle(b)
-		n.phase(b, f, "base-", func(int) {})
-		base, _ := n.memory(b)
-		var finish func(int)
-		if open := func() { finish = n.follow(b, clients, filters) }; round == 0 {
-			n.opening(b, f, len(filters), open)
-		} else {
-			open()
+	var finish func(int)
+	n.opening(b, f, len(filters), func() { finish = n.follow(b, clients, filters) })
+	time.Sleep(time.Duration(scaled(2200)) * time.Millisecond) // two ticks make them idle
+	for range priceRounds {
+		var with, without steadyLoad
+		for range scaled(16) {
+			without.run(b, base, 1, func(int) { base.settle(b) })
+			with.run(b, n, 1, func(int) { n.settle(b) })
 		}
-		time.Sleep(time.Duration(scaled(2200)) * time.Millisecond) // two ticks make them idle
-		n.phase(b, f, "", func(int) {})
-		heap, _ := n.memory(b)
-		f.add("busy-heap-B/sub", (heap-base)/float64(len(filters)))
-		probes := 0
-		if round == priceRounds-1 { // show that the subscriptions work
-			probes = min(len(filters), 1000)
-			n.publish(b, probes, 0, func(i int) int { return busyKeys() + i*len(filters)/probes })
-		}
-		finish(probes)
+		without.report(f, "base-")
+		with.report(f, "")
+		f.add("cpu-ratio", float64(with.cpu)/float64(max(without.cpu, 1)))
+		f.add("ack-p99-ratio", percentile(with.acks, 99)/percentile(without.acks, 99))
 	}
+	heap, _ := n.memory(b)
+	baseHeap, _ := base.memory(b)
+	f.add("busy-heap-B/sub", (heap-baseHeap)/float64(len(filters)))
+	probes := min(len(filters), 1000) // show that the subscriptions work
+	n.publish(b, probes, 0, func(i int) int { return busyKeys() + i*len(filters)/probes })
+	finish(probes)
 }
 
 // priceRare reads rare keys. Each of 10,000 has five messages, spread evenly among five million.
@@ -229,8 +245,11 @@ func priceDisjoint(b *testing.B, t priceTree) {
 		clients := n.connect(b, priceTenants)
 		for range priceRounds {
 			n.settle(b)
-			n.phase(b, f, "base-", n.follow(b, clients, []string{t.root + "**"}))
-			n.phase(b, f, "", n.follow(b, clients, tenants))
+			var one, each steadyLoad
+			one.run(b, n, 2, n.follow(b, clients, []string{t.root + "**"}))
+			each.run(b, n, 2, n.follow(b, clients, tenants))
+			one.report(f, "base-")
+			each.report(f, "")
 		}
 	})
 }
