@@ -14,7 +14,11 @@ import (
 	"github.com/cantus-bus/cantus/cmd/cantus/daemon"
 	"github.com/cantus-bus/cantus/configs"
 	"github.com/cantus-bus/cantus/internal/config"
+	"github.com/cantus-bus/cantus/internal/gcpace"
 )
+
+// maxGarbage is how much garbage a busy node with a small heap may gather between two collections.
+const maxGarbage = 256 << 20
 
 type serveFlags struct {
 	config, data string
@@ -71,6 +75,11 @@ func (a *app) serve(ctx context.Context, f serveFlags) (err error) {
 	}
 	for _, text := range loaded.Config.Warnings() {
 		o.Logger.Warn(text)
+	}
+	if os.Getenv("GOGC") == "" {
+		ctx, stop := context.WithCancel(ctx)
+		defer stop()
+		go gcpace.Run(ctx, min(uint64(loaded.Config.Tip.Size)/2, maxGarbage))
 	}
 	return daemon.Run(ctx, o, func(d *daemon.Daemon) {
 		if f.dev {
