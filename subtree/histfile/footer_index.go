@@ -193,8 +193,9 @@ func (x *footerReader) decodePage(p *footerPage, b []byte) error {
 	return nil
 }
 
-// readFooterPage returns the partitions of a page. It does not use the cache.
-func (r *Reader) readFooterPage(f *File, p *footerPage) ([]Partition, error) {
+// readFooterPage returns the partitions of a page. It may return none if they have no seq from
+// first to last. It does not use the cache.
+func (r *Reader) readFooterPage(f *File, p *footerPage, first, last uint64) ([]Partition, error) {
 	if p.held != nil {
 		return p.held, nil
 	}
@@ -205,11 +206,25 @@ func (r *Reader) readFooterPage(f *File, p *footerPage) ([]Partition, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.count(uint64(len(b)), 0)
+	if !anySectionSpans(b, first, last) {
+		return nil, nil
+	}
 	if err := x.decodePage(p, b); err != nil {
 		return nil, err
 	}
-	r.count(uint64(len(x.parts)*partitionRowSize+len(x.secs)*sectionRowSize), 0)
+	r.count(uint64(len(x.parts)*partitionRowSize), 0)
 	return x.parts, nil
+}
+
+// anySectionSpans reports whether one of some section rows may have a seq from first to last.
+func anySectionSpans(rows []byte, first, last uint64) bool {
+	for ; len(rows) > 0; rows = rows[sectionRowSize:] {
+		if s := decodeSection(rows); max(s.first, first) <= min(s.last, last) {
+			return true
+		}
+	}
+	return false
 }
 
 // footerPage is readFooterPage with the cache.
@@ -221,7 +236,7 @@ func (r *Reader) footerPage(f *File, p *footerPage) ([]Partition, error) {
 	if x, ok := r.Cache.get(f, at); ok {
 		return x.([]Partition), nil
 	}
-	parts, err := r.readFooterPage(f, p)
+	parts, err := r.readFooterPage(f, p, 0, end)
 	if err == nil {
 		r.Cache.put(f, at, parts, (len(parts)+int(p.sections.to-p.sections.from))*decodedRowBytes)
 	}
@@ -251,7 +266,7 @@ func (r *Reader) EachPartition(f *File, first, last uint64, fn func(*Partition) 
 		if p.last < first || p.first > last {
 			continue
 		}
-		parts, err := r.readFooterPage(f, p)
+		parts, err := r.readFooterPage(f, p, first, last)
 		for j := 0; err == nil && j < len(parts); j++ {
 			err = fn(&parts[j])
 		}

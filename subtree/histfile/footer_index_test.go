@@ -3,6 +3,7 @@ package histfile
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/cantus-bus/cantus/internal/must"
@@ -55,5 +56,44 @@ func TestMessageAtStopsAtItsPartition(t *testing.T) {
 	f, r := s.write(t, vfs.NewMem(), s.window(), nil), newReader()
 	if _, err := r.MessageAt(f, seqOf(s.recs[n])); err != nil || r.Bytes > 1024 {
 		t.Errorf("%d bytes were read, %v", r.Bytes, err)
+	}
+}
+
+// shuffledPartitions writes a file with one message in each of n partitions. Their seqs are in
+// another order than their nodes, so that each footer page spans nearly all seqs.
+func shuffledPartitions(tb testing.TB, n int) (*stream, *File) {
+	s := newStream()
+	for i := range n {
+		s.add(tb, fmt.Sprint("p/", i), nil)
+	}
+	s.recs = nil
+	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(n) {
+		s.add(tb, fmt.Sprint("p/", i), nil)
+	}
+	return s, s.write(tb, vfs.NewMem(), s.window(), nil)
+}
+
+// TestEachPartitionSkipsPages: only the page with the wanted seq is decoded.
+func TestEachPartitionSkipsPages(t *testing.T) {
+	s, f := shuffledPartitions(t, (heldPages+4)*footerPageRows)
+	r := newReader()
+	for _, rec := range s.recs {
+		seen, found := 0, false
+		must.Do(t, r.EachPartition(f, seqOf(rec), seqOf(rec), func(p *Partition) error {
+			seen, found = seen+1, found || p.node == topicOf(rec)
+			return nil
+		}))
+		if !found || seen > (heldPages+1)*footerPageRows {
+			t.Fatalf("seq %d: found %v among %d partitions", seqOf(rec), found, seen)
+		}
+	}
+}
+
+func BenchmarkMessageAtManyPartitions(b *testing.B) {
+	s, f := shuffledPartitions(b, 300_000)
+	r := newReader()
+	for b.Loop() {
+		_, err := r.MessageAt(f, 1+rand.N(s.last()))
+		must.Do(b, err)
 	}
 }
