@@ -128,6 +128,9 @@ type query struct {
 	wire.Query
 	getOptions
 	done uint64 // messages up to this seq came in pages of another kind: see fit
+	// conn has answered the page before, if there was one. Its node has the next page ready, while
+	// another would have to list all topics again.
+	conn *conn
 }
 
 // fit changes the query for a node that cannot order pages by seq. The snapshot is then read again
@@ -208,10 +211,12 @@ func (a *answer) messages() iter.Seq[Message] {
 func (c *Client) ask(ctx context.Context, op string, q *query) (answer, error) {
 	var avoid avoided
 	var a answer
-	err := c.retry(ctx, op, isAnswer, func() error {
-		cn, err := c.connAny(ctx, &avoid)
-		if err != nil {
-			return err
+	err := c.retry(ctx, op, isAnswer, func() (err error) {
+		cn := q.conn
+		if q.conn = nil; cn == nil || !slices.Contains(c.connected(), cn) {
+			if cn, err = c.connAny(ctx, &avoid); err != nil {
+				return err
+			}
 		}
 		avoid.add(cn.addr)
 		if err := q.bind(op, cn.lineage()); err != nil {
@@ -219,7 +224,9 @@ func (c *Client) ask(ctx context.Context, op string, q *query) (answer, error) {
 		}
 		q.fit(cn.version)
 		a.stream = cn.stream.Load()
-		a.Answer, err = cn.query(ctx, op, &q.Query)
+		if a.Answer, err = cn.query(ctx, op, &q.Query); err == nil {
+			q.conn = cn
+		}
 		return err
 	})
 	return a, err

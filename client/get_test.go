@@ -1,9 +1,12 @@
 package client_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"maps"
 	"net"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -80,5 +83,45 @@ func TestGetAllAcrossVersions(t *testing.T) {
 	}
 	if len(want) > 0 || ordered {
 		t.Errorf("missing: %v; all pages were by seq: %t", want, ordered)
+	}
+}
+
+// spiedConn reports each write.
+type spiedConn struct {
+	net.Conn
+	wrote func([]byte)
+}
+
+func (c spiedConn) Write(b []byte) (int, error) {
+	c.wrote(b)
+	return c.Conn.Write(b)
+}
+
+// TestGetAllStaysOnItsNode: another node would have to list all topics again for the next page.
+func TestGetAllStaysOnItsNode(t *testing.T) {
+	for range 10 { // a client gets a second connection if its first is not to the leader
+		var asked sync.Map
+		r := newRig(t, fake.Options{Nodes: 3}, func(o *client.Options) {
+			dial := o.Dial
+			o.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+				c, err := dial(ctx, addr)
+				return spiedConn{c, func(b []byte) {
+					if bytes.Contains(b, []byte("keys/**")) {
+						asked.Store(addr, true)
+					}
+				}}, err
+			}
+		})
+		r.producer(client.ProducerOptions{})
+		for i := range 8 {
+			_, err := r.b.Publish(fmt.Sprint("keys/", i), make([]byte, 300<<10))
+			r.must(err)
+		}
+		for _, err := range r.c.GetAll(r.ctx, []string{"keys/**"}) {
+			r.must(err)
+		}
+		if nodes := maps.Collect(asked.Range); len(nodes) != 1 {
+			t.Fatalf("the pages came from %v", nodes)
+		}
 	}
 }
