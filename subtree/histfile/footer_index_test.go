@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"testing"
+	"weak"
 
 	"github.com/cantus-bus/cantus/internal/must"
+	"github.com/cantus-bus/cantus/internal/topic"
 	"github.com/cantus-bus/cantus/internal/vfs"
 )
 
@@ -96,4 +99,21 @@ func BenchmarkMessageAtManyPartitions(b *testing.B) {
 		_, err := r.MessageAt(f, 1+rand.N(s.last()))
 		must.Do(b, err)
 	}
+}
+
+// TestMergeKeepsNoFooterPage: a merge counts the memory of its sections, not of their neighbours.
+func TestMergeKeepsNoFooterPage(t *testing.T) {
+	_, f := shuffledPartitions(t, (heldPages+1)*footerPageRows)
+	m := Merge{Reader: newReader(), Budget: sourceBytes}
+	parts, err := m.readFooterPage(f, &f.foot.pages[heldPages], 0, end)
+	must.Do(t, err)
+	page := weak.Make(&parts[0].sections[0])
+	m.AddPartition(&parts[0], 1) // as a source
+	m.AddPartition(&parts[1], 1) // as a small section
+	must.Do(t, m.AddRefs(f, &parts[2], nil))
+	must.Do(t, m.AddTopics(f, &parts[3], 1, []topic.ID{parts[3].node}))
+	if runtime.GC(); page.Value() != nil {
+		t.Error("the page is still in memory")
+	}
+	runtime.KeepAlive(&m)
 }
