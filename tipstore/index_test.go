@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -177,5 +179,43 @@ func TestRareAfterBurst(t *testing.T) {
 	defer r.view.Release()
 	if scans := w.store.Stats().LinearReads; r.view.Count != 5 || scans > 0 {
 		t.Errorf("%d messages by %d scans", r.view.Count, scans)
+	}
+}
+
+// TestNewestBesideWriter: newest never calls an entry the only one if the one before is wanted too.
+func TestNewestBesideWriter(t *testing.T) {
+	skipLong(t)
+	p := &newWriter(t, Options{ChunkBytes: minChunkBytes}).store.index.pool
+	const end = 5_000_000
+	var l list
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	writer.Go(func() {
+		for unit := uint64(1); unit <= end; unit++ {
+			l.add(p, unit, 0)
+		}
+	})
+	for from := uint64(0); from < end; from = atomic.LoadUint64(&l.last) {
+		if last, only := l.newest(from); only && last > from {
+			t.Fatalf("%d is lost behind %d", from, last)
+		}
+	}
+}
+
+// TestRoundEndsAtTheFence: the only new record of a list may not be published yet.
+func TestRoundEndsAtTheFence(t *testing.T) {
+	w := newWriter(t, Options{ChunkBytes: minChunkBytes, lists: tinyLists})
+	w.store.MergeAlways(true)
+	w.fill(40, func(i int) string { return fmt.Sprint("a/", i%4) })
+	r := w.newReader(w.next(), "a/**")
+	w.fill(1, func(int) string { return "a/0" })
+	for range 2 {
+		w.add("a/1", 0)
+		w.flush(1, 1)
+		must.Do(t, w.read(r, Limit{}))
+		if r.view.Release(); r.cursor.merge != nil {
+			t.Fatal("the round goes on")
+		}
+		w.publish()
 	}
 }

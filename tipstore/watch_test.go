@@ -293,3 +293,32 @@ func BenchmarkPublishWatched(b *testing.B) {
 		})
 	}
 }
+
+// TestWatchBesideResizes: no wake-up is lost while the table of watches grows and shrinks.
+func TestWatchBesideResizes(t *testing.T) {
+	w := newWriter(t, Options{ChunkBytes: minChunkBytes})
+	var others sync.WaitGroup
+	var done atomic.Bool
+	defer others.Wait()
+	others.Go(func() {
+		defer done.Store(true)
+		for round := range 400 {
+			// In most rounds there are few, whose keys must not fill the table.
+			list := make([]*Watch, 10+round%10/9*500)
+			for i := range list {
+				list[i] = w.store.NewWatch(mustFilters(t, fmt.Sprint(round, "/", i)), func() {})
+			}
+			for _, x := range list {
+				x.Close()
+			}
+		}
+	})
+	woken := false
+	x := w.store.NewWatch(mustFilters(t, "a"), func() { woken = true })
+	for ; !done.Load(); woken = false {
+		x.Arm(0)
+		if w.fill(1, func(int) string { return "a" }); !woken {
+			t.Fatalf("seq %d has not woken the watch", w.lastVisible())
+		}
+	}
+}
