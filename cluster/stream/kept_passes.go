@@ -12,7 +12,7 @@ const (
 	maxPassBytes = 512 << 20
 	maxPasses    = 1024
 	// passLife is how long a pass waits for the query for its next page.
-	passLife = 10 * time.Second
+	passLife = time.Minute
 	// refBytes is the size of a subtree.Ref.
 	refBytes = 16
 )
@@ -40,9 +40,22 @@ type keptPass struct {
 	expiry *time.Timer
 }
 
-// take removes and returns a pass for a page, or returns nil.
+// take removes and returns the pass that is nearest to a page and not beyond it, or returns nil.
+// It is behind if other nodes have served the pages between, as with a load balancer.
 func (k *keptPasses) take(key passKey) *lastPass {
-	return k.remove(func(p *keptPass) bool { return p.key == key })
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	best := -1
+	for i, p := range k.mu.list {
+		if p.key.seq == key.seq && p.key.after <= key.after && p.key.filters == key.filters &&
+			(best < 0 || p.key.after > k.mu.list[best].key.after) {
+			best = i
+		}
+	}
+	if best < 0 {
+		return nil
+	}
+	return k.removeLocked(best)
 }
 
 // keep keeps a pass for passLife. It makes room by dropping those that have waited longest, whose
@@ -57,20 +70,17 @@ func (k *keptPasses) keep(key passKey, pass *lastPass) {
 	for len(k.mu.list) >= maxPasses || len(k.mu.list) > 0 && k.mu.bytes+p.bytes > maxPassBytes {
 		k.removeLocked(0)
 	}
-	p.expiry = time.AfterFunc(passLife, func() {
-		k.remove(func(other *keptPass) bool { return other == p })
-	})
+	p.expiry = time.AfterFunc(passLife, func() { k.expire(p) })
 	k.mu.list, k.mu.bytes = append(k.mu.list, p), k.mu.bytes+p.bytes
 }
 
-// remove removes and returns the oldest pass that matches, or returns nil.
-func (k *keptPasses) remove(match func(*keptPass) bool) *lastPass {
+// expire drops a pass, unless it is gone already.
+func (k *keptPasses) expire(p *keptPass) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if i := slices.IndexFunc(k.mu.list, match); i >= 0 {
-		return k.removeLocked(i)
+	if i := slices.Index(k.mu.list, p); i >= 0 {
+		k.removeLocked(i)
 	}
-	return nil
 }
 
 func (k *keptPasses) removeLocked(i int) *lastPass {

@@ -26,7 +26,7 @@ type lastPass struct {
 	picker *subtree.Picker // nil: history was not needed yet
 }
 
-// pageBySeq returns a page in the order of seqs. It continues the pass of the page before, if this
+// pageBySeq returns a page in the order of seqs. It continues the pass of an earlier page, if this
 // node has kept it.
 func (s *Stream) pageBySeq(ctx context.Context, q *LastQuery) (LastPage, error) {
 	key := passKey{q.Filters.Key(), q.Seq, q.After}
@@ -45,8 +45,8 @@ func (s *Stream) pageBySeq(ctx context.Context, q *LastQuery) (LastPage, error) 
 			return LastPage{}, err
 		}
 		pass = &lastPass{refs: refs, listed: cap(refs)}
-		pass.skipThrough(q.After)
 	}
+	pass.skipThrough(q.After)
 	list, err := pass.read(ctx, s, q)
 	if err != nil {
 		return LastPage{}, err

@@ -18,6 +18,12 @@ import (
 // TestLastBySeqIsOnePass: all pages together decode little more than their messages, although the
 // keys were written in random order, and are written again between the pages.
 func TestLastBySeqIsOnePass(t *testing.T) {
+	t.Run("all pages", func(t *testing.T) { testOnePass(t, 0) })
+	t.Run("other nodes serve some", func(t *testing.T) { testOnePass(t, 1480) })
+}
+
+// testOnePass leaves out some messages after each page.
+func testOnePass(t *testing.T, elsewhere uint64) {
 	const keys, recordBytes = 8000, 128
 	s, err := New(Options{Tip: tipstore.Options{ChunkBytes: 64 << 10, SizeBytes: 512 << 10},
 		History: &HistoryOptions{Dir: "history", FS: vfs.NewMem()}})
@@ -45,8 +51,13 @@ func TestLastBySeqIsOnePass(t *testing.T) {
 			}
 			next++
 		}
-		q.Seq, q.After = page.Seq, page.Next
+		if q.Seq, q.After = page.Seq, page.Next; page.Next != 0 {
+			q.After, next = q.After+elsewhere, next+elsewhere
+		}
 		write(r.Perm(keys)[:100])
+	}
+	if n := s.passes.memoryBytes(); n != 0 {
+		t.Errorf("passes of %d bytes were left behind", n)
 	}
 	_, decoded := s.History().ReadStats()
 	if next != 2*keys+1 || decoded == 0 || decoded > keys*recordBytes*5/4 {
