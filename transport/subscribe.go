@@ -86,7 +86,8 @@ func (c *conn) register(s *subscription) error {
 	}
 	if len(c.subs.byID) >= c.opts.MaxSubscriptions {
 		e := coded(wire.CodeTooManySubscriptions,
-			"this connection has reached its limit of %d subscriptions: end one, or open another connection",
+			"this connection has reached its limit of %d subscriptions: "+
+				"end one, open another connection, or raise limits.subscriptions",
 			c.opts.MaxSubscriptions)
 		e.Detail = uint64(c.opts.MaxSubscriptions)
 		return e

@@ -26,7 +26,8 @@ make it the default.
 The other shapes lie within one partition: flat (10,000 siblings), deep
 (tenants, tables and keys), heavy (one topic has most messages) and keys (a
 million siblings). Their rows show the way that the reader took: lists, shared
-(a shared list with a filter) or scan.`
+(a shared list with a filter) or scan. "filtered" counts the messages that it
+loaded from lists and did not want.`
 
 // partitionsShape is the name of the tree that profile.Run measures.
 const partitionsShape = "partitions"

@@ -62,7 +62,7 @@ given.`,
 			if err != nil {
 				return err
 			}
-			return a.printPlans(list, q.After)
+			return a.printPlans(list, q)
 		},
 	}
 	cmd.Flags().IntVar(&limit, "limit", 100, "partitions or generations to show; 0: all")
@@ -71,7 +71,7 @@ given.`,
 	return cmd
 }
 
-func (a *app) printPlans(list httpapi.PlanList, after string) error {
+func (a *app) printPlans(list httpapi.PlanList, q httpapi.PlanQuery) error {
 	if a.JSON {
 		return a.Object(list)
 	}
@@ -83,8 +83,13 @@ func (a *app) printPlans(list httpapi.PlanList, after string) error {
 					units.Size(int64(s.Bytes)), shortened(s.Prefixes)})
 		}
 	}
-	if len(rows) == 0 && after == "" {
-		a.Note("no partition is split yet")
+	if len(rows) == 0 && q.After == "" {
+		if q.Topic == "" {
+			a.Note("no partition is split yet")
+		} else {
+			a.Note("no plan has messages of the partition of %s: "+
+				`"cantus plan show" lists those that are split`, q.Topic)
+		}
 		return nil
 	}
 	a.Table([]string{"partition", "generation", "store", "messages", "bytes", "prefixes"},
