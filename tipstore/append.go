@@ -24,11 +24,12 @@ func (w *stamper) stamp(run []byte, off uint32, seq uint64) {
 		record.Stamp(run, id, seq, w.time)
 		w.chunk.addMark(off, seq, w.time)
 		if w.s.indexed {
-			w.s.index.add(topic.ID(id), unitOf(number<<w.s.ring.shift+uint64(off)))
+			w.s.index.queue(topic.ID(id), unitOf(number<<w.s.ring.shift+uint64(off)))
 		}
 		size := record.Scan(run)
 		run = run[size:]
 		off += uint32(size)
 		seq++
 	}
+	w.s.index.flush()
 }

@@ -135,6 +135,18 @@ type index struct {
 	routes []*[routesPerPage]*group
 	groups []*group // all that are in the tree
 	sweeper
+
+	batch  [addBatch]posting // stamped records that are in no list yet
+	queued int               // used part of batch. Invariant: 0 between appends
+}
+
+// addBatch is how many records are added together, so that their cache misses overlap.
+const addBatch = 128
+
+// posting is a record on its way into a list.
+type posting struct {
+	id   topic.ID
+	unit uint64
 }
 
 const (
@@ -159,21 +171,46 @@ func (x *index) register(g *group) {
 	x.memory.Add(groupBytes)
 }
 
-// add adds a record that is stamped in the ring.
-func (x *index) add(id topic.ID, unit uint64) {
+// queue adds a record that is stamped in the ring, at the latest with the next flush.
+func (x *index) queue(id topic.ID, unit uint64) {
+	x.batch[x.queued] = posting{id, unit}
+	if x.queued++; x.queued == addBatch {
+		x.flush()
+	}
+}
+
+// flush adds the queued records to their lists. A record needs its route, its group and the end of
+// its list, and each may be a cache miss. So these are loaded in short loops first.
+func (x *index) flush() {
+	batch := x.batch[:x.queued]
+	x.queued = 0
+	var groups [addBatch]*group
+	for i, p := range batch {
+		groups[i] = *x.routeOf(p.id)
+	}
+	for _, g := range groups[:len(batch)] {
+		if g != nil && g.count < g.room {
+			x.pool.ptr(ref(g.tail)).loadEntry(uint32(g.count))
+		}
+	}
+	for _, p := range batch {
+		route := x.routeOf(p.id)
+		if *route == nil || (*route).shut {
+			*route = x.route(p.id)
+		}
+		if g := *route; g.add(&x.pool, p.unit, tagOf(p.id)) && !g.single {
+			x.divideIfLong(g)
+		}
+	}
+}
+
+// routeOf returns the place of a topic in routes.
+func (x *index) routeOf(id topic.ID) **group {
 	for int(id/routesPerPage) >= len(x.routes) {
 		x.routes = append(x.routes, new([routesPerPage]*group))
 		x.memory.Add(routesPerPage * pointerBytes)
 	}
-	route := &x.routes[id/routesPerPage][id%routesPerPage]
-	g := *route
-	if g == nil || g.shut {
-		g = x.route(id)
-		*route = g
-	}
-	if g.add(&x.pool, unit, tagOf(id)) && !g.single {
-		x.divideIfLong(g)
-	}
+	return &x.routes[id/routesPerPage][id%routesPerPage]
 }
 
 // route returns the group for the next record of a topic.
