@@ -64,3 +64,29 @@ func (f faultyFile) Sync() error {
 	}
 	return f.File.Sync()
 }
+
+func (f faultyFS) Edit(name string) (Editable, error) {
+	file, err := f.FS.Edit(name)
+	if err != nil {
+		return nil, err
+	}
+	return faultyEditable{file}, nil
+}
+
+type faultyEditable struct{ Editable }
+
+// WriteAt writes only the first half of b if there is a fault.
+func (f faultyEditable) WriteAt(b []byte, at int64) (int, error) {
+	if err := faults.Write(); err != nil {
+		n, _ := f.Editable.WriteAt(b[:len(b)/2], at) // the injected error matters more
+		return n, err
+	}
+	return f.Editable.WriteAt(b, at)
+}
+
+func (f faultyEditable) Sync() error {
+	if err := faults.Sync(); err != nil {
+		return err
+	}
+	return f.Editable.Sync()
+}

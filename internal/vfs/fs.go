@@ -17,6 +17,24 @@ type File interface {
 	Prefetch(offset, length int64)
 }
 
+// Editable is an open file that is changed in place. ReadAt may be called at the same time as any
+// other method.
+type Editable interface {
+	io.ReaderAt
+	io.WriterAt
+	io.Closer
+
+	// Sync makes the content and the length of the file durable.
+	Sync() error
+	// Size returns the length of the file in bytes.
+	Size() (int64, error)
+	// Truncate changes the length of the file.
+	Truncate(size int64) error
+	// Reserve extends the file with zeros to at least size bytes, if the system can allocate them.
+	// A sync is faster if the write before it has not changed the length.
+	Reserve(size int64)
+}
+
 // FS is a file system. Names are paths of the operating system. If a file or folder does not exist,
 // methods return an error that matches fs.ErrNotExist. All methods are safe for concurrent use.
 type FS interface {
@@ -27,6 +45,9 @@ type FS interface {
 	// OpenAppend opens a file for reading and for writing at its end. It creates the file if it
 	// does not exist.
 	OpenAppend(name string) (File, error)
+	// Edit opens a file for reading and writing at any offset. It creates the file if it does not
+	// exist.
+	Edit(name string) (Editable, error)
 	// Remove removes a file.
 	Remove(name string) error
 	// Rename renames a file. It replaces an existing file at the new name.

@@ -18,15 +18,16 @@ type Op string
 
 // The operations for which a Mem calls its Hook.
 const (
-	OpCreate  Op = "create"
-	OpWrite   Op = "write"
-	OpSync    Op = "sync"
-	OpRename  Op = "rename"
-	OpRemove  Op = "remove"
-	OpMkdir   Op = "mkdir"
-	OpSyncDir Op = "syncdir"
-	OpOpen    Op = "open"
-	OpRead    Op = "read"
+	OpCreate   Op = "create"
+	OpWrite    Op = "write"
+	OpTruncate Op = "truncate"
+	OpSync     Op = "sync"
+	OpRename   Op = "rename"
+	OpRemove   Op = "remove"
+	OpMkdir    Op = "mkdir"
+	OpSyncDir  Op = "syncdir"
+	OpOpen     Op = "open"
+	OpRead     Op = "read"
 )
 
 // Hook is called before an operation. If it returns an error, the operation fails without effect.
@@ -47,8 +48,8 @@ func (e *ShortWrite) Unwrap() error { return e.Err }
 
 // Mem is a file system in memory for tests of crashes.
 //
-// Invariant: a crash keeps at least the names in durable, and the first node.synced bytes of each
-// file.
+// Invariant: a crash keeps at least the names in durable, and the synced bytes of each file that
+// were not changed since.
 type Mem struct {
 	mu      sync.Mutex
 	hook    Hook
@@ -60,7 +61,8 @@ type Mem struct {
 // node is the content of a file. Mem.mu guards it.
 type node struct {
 	data   []byte
-	synced int // how many bytes of data are durable
+	synced int    // how many bytes of data are durable
+	before []byte // the durable content if data was changed in place since the last sync, or nil
 }
 
 // NewMem returns an empty file system.
@@ -104,6 +106,10 @@ func (m *Mem) Crash(r *rand.Rand) *Mem {
 }
 
 func (n *node) crash(r *rand.Rand) *node {
+	if n.before != nil {
+		data := n.crashEdited(r)
+		return &node{data: data, synced: len(data)}
+	}
 	size := n.synced
 	if r != nil {
 		size += r.Intn(len(n.data) - n.synced + 1)
@@ -112,7 +118,7 @@ func (n *node) crash(r *rand.Rand) *node {
 	if r != nil && r.Intn(3) == 0 {
 		clear(data[n.synced:])
 	}
-	return &node{data, size}
+	return &node{data: data, synced: size}
 }
 
 // runHook calls the hook, if there is one. The caller must not hold mu.
@@ -270,7 +276,7 @@ func (m *Mem) SetBytes(name string, b []byte) {
 		n = &node{}
 		m.names[name], m.durable[name] = n, n
 	}
-	n.data, n.synced = slices.Clone(b), len(b)
+	*n = node{data: slices.Clone(b), synced: len(b)}
 }
 
 // memFile is a File of a Mem.
@@ -341,7 +347,7 @@ func (f *memFile) Sync() error {
 	}
 	f.m.mu.Lock()
 	defer f.m.mu.Unlock()
-	f.n.synced = len(f.n.data)
+	f.n.synced, f.n.before = len(f.n.data), nil
 	return f.check()
 }
 

@@ -13,3 +13,17 @@ func adviseRandom(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_RA
 func advisePrefetch(f *os.File, offset, length int64) {
 	_ = unix.Fadvise(int(f.Fd()), offset, length, unix.FADV_WILLNEED)
 }
+
+// Sync implements Editable. It leaves out the time of the last change, which would cost a second
+// write to the disk.
+func (f osEditable) Sync() error {
+	for {
+		if err := unix.Fdatasync(int(f.Fd())); err == nil {
+			return nil
+		} else if err != unix.EINTR {
+			return pathError(OpSync, f.Name(), err)
+		}
+	}
+}
+
+func (f osEditable) Reserve(size int64) { _ = unix.Fallocate(int(f.Fd()), 0, 0, size) }

@@ -7,3 +7,5 @@ import "os"
 func adviseRandom(*os.File) {}
 
 func advisePrefetch(*os.File, int64, int64) {}
+
+func (osEditable) Reserve(int64) {}
