@@ -63,7 +63,7 @@ func TestNodeWithDamagedFile(t *testing.T) {
 	}
 	h.publish(20)
 	c.Close(m)
-	for _, file := range []string{"identity.json", "raft/log.db", "raft/stable.db"} {
+	for _, file := range []string{"identity.json", "raft/log.db", firstSegment, "raft/stable.db"} {
 		good, err := os.ReadFile(filepath.Join(m.Dir, file))
 		if err != nil {
 			t.Fatal(err)

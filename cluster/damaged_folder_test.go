@@ -27,7 +27,7 @@ func TestDamagedFolderIsRefused(t *testing.T) {
 			return os.Truncate(filepath.Join(dir, "log.db"), 0)
 		},
 		"log cut short": func(dir string) error {
-			return os.Truncate(filepath.Join(dir, "log.db"), 12<<10)
+			return os.Truncate(filepath.Join(dir, "log-00000001.seg"), 100)
 		},
 		"vote deleted": func(dir string) error {
 			return os.Remove(filepath.Join(dir, "stable.db"))

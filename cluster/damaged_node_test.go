@@ -13,8 +13,6 @@ import (
 	"strings"
 	"testing"
 
-	"go.etcd.io/bbolt"
-
 	"github.com/hashicorp/raft"
 
 	"github.com/cantus-bus/cantus/cluster"
@@ -92,7 +90,7 @@ func wantPeers(c *clustertest.Cluster, m *clustertest.Member, n int) {
 		})
 }
 
-// damageFile changes a file in place, since bolt maps its files into memory. It removes the file if
+// damageFile changes a file in place, since a node may have it open. It removes the file if
 // damage returns nil.
 func damageFile(t *testing.T, path string, damage func(b []byte) []byte) {
 	t.Helper()
@@ -115,7 +113,7 @@ func damageFile(t *testing.T, path string, damage func(b []byte) []byte) {
 	}
 }
 
-// used returns b without the zeros at its end. Bolt files end with unused space.
+// used returns b without the zeros at its end. The files of raft end with unused space.
 func used(b []byte) []byte { return bytes.TrimRight(b, "\x00") }
 
 func flipMiddle(b []byte) []byte { b[len(used(b))/2] ^= 16; return b }
@@ -133,45 +131,11 @@ func flipMeta(b []byte) []byte {
 	return b
 }
 
-// flipEntry flips a bit in the last entry of a raft log.
-func flipEntry(b []byte) []byte {
-	last, err := lastEntry(b)
-	if err != nil {
-		panic(err)
-	}
-	for at := 0; ; { // also in pages that are no longer in use
-		i := bytes.Index(b[at:], last)
-		if i < 0 {
-			return b
-		}
-		b[at+i+len(last)/2] ^= 8
-		at += i + len(last)
-	}
-}
+// firstSegment has all entries of a short raft log.
+const firstSegment = "raft/log-00000001.seg"
 
-// lastEntry returns the last entry of a raft log, given the content of its file.
-func lastEntry(log []byte) (entry []byte, err error) {
-	dir, err := os.MkdirTemp("", "log")
-	if err != nil {
-		return nil, err
-	}
-	defer os.RemoveAll(dir)
-	path := filepath.Join(dir, "log.db")
-	if err := os.WriteFile(path, log, 0o600); err != nil {
-		return nil, err
-	}
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true})
-	if err != nil {
-		return nil, err
-	}
-	defer db.Close()
-	err = db.View(func(tx *bbolt.Tx) error {
-		_, v := tx.Bucket([]byte("logs")).Cursor().Last()
-		entry = bytes.Clone(v)
-		return nil
-	})
-	return entry, err
-}
+// flipEntry flips a bit in the last entry of a segment.
+func flipEntry(b []byte) []byte { b[len(used(b))-1] ^= 8; return b }
 
 func remove([]byte) []byte { return nil }
 
@@ -196,7 +160,7 @@ func TestDamagedNodeComesBack(t *testing.T) {
 		running bool   // the file is damaged while the node leads
 		behind  bool   // the others no longer have the log entries that it needs
 	}{
-		{file: "raft/log.db", damage: flipEntry, part: "raft", running: true},
+		{file: firstSegment, damage: flipEntry, part: "raft", running: true},
 		{file: "raft/stable.db", damage: flipMeta, part: "raft", names: "stable.db"},
 		{file: "identity.json", damage: flipMiddle, part: "identity", names: "identity.json",
 			behind: true},
@@ -324,7 +288,7 @@ func TestDamagedFilesOfAVoter(t *testing.T) {
 	c.Close(m)
 	last, mends := c.Leader().Status(testContext(t)).CommitIndex, 0
 	c.Stop()
-	for _, file := range []string{"identity.json", "raft/log.db", "raft/stable.db",
+	for _, file := range []string{"identity.json", "raft/log.db", firstSegment, "raft/stable.db",
 		"history/MANIFEST"} {
 		good, err := os.ReadFile(filepath.Join(m.Dir, file))
 		if err != nil {
@@ -432,7 +396,7 @@ func TestTwoOfThreeDamaged(t *testing.T) {
 	if err := os.CopyFS(copyOf, os.DirFS(a.Dir)); err != nil {
 		t.Fatal(err)
 	}
-	h.damage(a, "raft/log.db", flipEntry)
+	h.damage(a, firstSegment, flipEntry)
 	h.damage(b, "raft/stable.db", flipMeta)
 	for _, m := range c.Members {
 		c.Restart(m)

@@ -90,7 +90,8 @@ func SendSnapshot(node, to, cluster string, term uint64, manifest, sent []byte) 
 // AppendToLog appends n entries, which no other node has, to the log of a node that does not run.
 // They have the current term of the node.
 func AppendToLog(dir string, n int) (err error) {
-	st, err := raftlog.Open(filepath.Join(dir, datadir.RaftDir))
+	st, err := raftlog.Open(filepath.Join(dir, datadir.RaftDir), raftlog.Sequential,
+		hclog.NewNullLogger())
 	if err != nil {
 		return err
 	}

@@ -22,8 +22,9 @@ import (
 
 // Values of Options.LogStore.
 const (
-	LogStoreBolt   = "bolt"
-	LogStoreMemory = "memory" // for tests: the node loses its log and its vote when it closes
+	LogStoreSequential = string(raftlog.Sequential)
+	LogStoreBolt       = string(raftlog.Bolt)
+	LogStoreMemory     = "memory" // for tests: the node loses its log and its vote when it closes
 )
 
 // Defaults of Options.
@@ -87,7 +88,7 @@ type Options struct {
 	//   - OnDamageRefuse: it does not start.
 	OnDamage string
 
-	LogStore        string       // LogStoreBolt (default) or LogStoreMemory
+	LogStore        string       // LogStoreSequential (default), LogStoreBolt or LogStoreMemory
 	Codec           record.Codec // compression of entries; default: S2
 	Uncompressed    bool         // entries are not compressed, whatever Codec says
 	MaxInflight     int          // bytes of publishes that have no outcome yet; default: 64 MiB
@@ -158,7 +159,7 @@ type HistoryPolicy struct {
 func (o Options) withDefaults() Options {
 	o.RaftListen = cmp.Or(o.RaftListen, "127.0.0.1:0")
 	o.GossipListen = cmp.Or(o.GossipListen, "127.0.0.1:0")
-	o.LogStore = cmp.Or(o.LogStore, LogStoreBolt)
+	o.LogStore = cmp.Or(o.LogStore, LogStoreSequential)
 	o.OnDamage = cmp.Or(o.OnDamage, OnDamageRejoin)
 	o.Codec = cmp.Or(o.Codec, record.CodecS2)
 	o.MaxInflight = cmp.Or(o.MaxInflight, DefaultMaxInflight)
@@ -212,9 +213,9 @@ func (o Options) validate() error {
 	if o.DataDir == "" {
 		return fmt.Errorf("cluster: options: DataDir is empty: name the data folder")
 	}
-	if o.LogStore != LogStoreBolt && o.LogStore != LogStoreMemory {
+	if s := o.LogStore; s != LogStoreSequential && s != LogStoreBolt && s != LogStoreMemory {
 		return fmt.Errorf("cluster: options: LogStore %q is unknown: use %q or %q", o.LogStore,
-			LogStoreBolt, LogStoreMemory)
+			LogStoreSequential, LogStoreBolt)
 	}
 	if o.OnDamage != OnDamageRejoin && o.OnDamage != OnDamageRefuse {
 		return fmt.Errorf("cluster: options: OnDamage %q is unknown: use %q or %q", o.OnDamage,

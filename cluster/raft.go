@@ -130,7 +130,8 @@ func (c *consensus) openStores() (raftlog.Stores, error) {
 	stores := raftlog.InMemory()
 	if c.n.opts.LogStore != LogStoreMemory {
 		var err error
-		if stores, err = raftlog.Open(c.n.folder.RaftDir()); err != nil {
+		stores, err = raftlog.Open(c.n.folder.RaftDir(), raftlog.Kind(c.n.opts.LogStore), c.n.log)
+		if err != nil {
 			return stores, err
 		}
 	}

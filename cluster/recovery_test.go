@@ -124,7 +124,7 @@ func TestRecoverTellsWhatIsMissing(t *testing.T) {
 		says   string
 		seq    uint64 // last one that can be recovered; 0: none, 1: one after the snapshot
 	}{
-		"an entry":  {"raft/log.db", flipEntry, "entries from there on are missing", 1},
+		"an entry":  {firstSegment, flipEntry, "entries from there on are missing", 1},
 		"the log":   {"raft/log.db", cutHalf, "what came after the snapshot is missing", snapshot},
 		"no log":    {"raft/log.db", remove, "what came after the snapshot is missing", snapshot},
 		"snapshots": {"s*/*", remove, "copy the files in snapshots from another node", 0},
@@ -174,7 +174,7 @@ func TestRecoverFromSeveral(t *testing.T) {
 	c.Stop()
 	a, b, whole := c.Members[0], c.Members[1], c.Members[2]
 	h.damage(a, "s*/*", remove)
-	h.damage(a, "raft/log.db", flipEntry)
+	h.damage(a, firstSegment, flipEntry)
 	h.damage(b, "raft/log.db", cutHalf)
 	o := recovery.Options{Dir: a.Dir, Also: []string{b.Dir}}
 	if r, err := recovery.Run(testContext(t), o); !errors.Is(err, recovery.ErrPartial) ||

@@ -10,10 +10,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/cantus-bus/cantus/cluster"
 	"github.com/cantus-bus/cantus/cluster/clustertest"
+	"github.com/cantus-bus/cantus/cluster/raftlog"
 	"github.com/cantus-bus/cantus/internal/vfs"
 )
 
@@ -168,14 +169,14 @@ func rename(t *testing.T, from, to string) {
 // deleteLog deletes entries from the log of a node that does not run.
 func deleteLog(t *testing.T, dir string, which func(first, last uint64) (low, high uint64)) {
 	t.Helper()
-	s, err := raftboltdb.NewBoltStore(filepath.Join(dir, "raft", "log.db"))
+	s, err := raftlog.Open(filepath.Join(dir, "raft"), raftlog.Sequential, hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
-	first, err1 := s.FirstIndex()
-	last, err2 := s.LastIndex()
+	first, err1 := s.Logs.FirstIndex()
+	last, err2 := s.Logs.LastIndex()
 	low, high := which(first, last)
-	if err := errors.Join(err1, err2, s.DeleteRange(low, high), s.Close()); err != nil {
+	if err := errors.Join(err1, err2, s.Logs.DeleteRange(low, high), s.Close()); err != nil {
 		t.Fatal(err)
 	}
 }

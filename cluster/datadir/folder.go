@@ -43,7 +43,8 @@ var ErrForeignCluster = errors.New("belongs to another cluster")
 //
 //	LOCK            locked with flock while a node runs; contains its process id, for people
 //	identity.json   see Identity
-//	raft/log.db     the raft log
+//	raft/log.db     the raft log, or the head file of a sequential one
+//	raft/log-*      the other files of a sequential log
 //	raft/stable.db  the raft term and vote
 //	raft/DAMAGED    damage that a running node found, for the next start
 //	history/        the messages of sealed windows
@@ -250,6 +251,9 @@ func ForeignError(dir, have, other string) error {
 // SetHasLog records that the raft log has entries. It also clears Overtaken, because new entries
 // follow the snapshot that replaced the old log.
 func (f *Folder) SetHasLog() error {
+	if f.Identity().HasLog { // each write to the log asks, and must not wait for other changes
+		return nil
+	}
 	return f.Change(func(id *Identity) {
 		if !id.HasLog {
 			id.HasLog, id.Overtaken = true, ""

@@ -107,7 +107,7 @@ func TestCheckedStable(t *testing.T) {
 // TestStoresHaveChecksums checks that the stores that Open returns add checksums.
 func TestStoresHaveChecksums(t *testing.T) {
 	dir := t.TempDir()
-	s, err := Open(dir)
+	s, err := Open(dir, Bolt, quiet)
 	must.Do(t, err)
 	must.Do(t, s.Logs.StoreLog(&raft.Log{Index: 1, Term: 1, Data: []byte("x")}))
 	must.Do(t, s.Stable.SetUint64([]byte("CurrentTerm"), 9))

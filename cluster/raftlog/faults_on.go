@@ -8,10 +8,25 @@ import (
 	"github.com/cantus-bus/cantus/internal/faults"
 )
 
-// withFaults returns stores that fail when a test tells them to.
-func withFaults(s Stores) Stores {
-	s.Logs, s.Stable = faultyLogs{s.Logs}, faultyStable{s.Stable}
+// segmentBytes is small, so that faults also hit a sequential log while it changes its file.
+const segmentBytes = 128 << 10
+
+// withFaults returns stores that fail when a test tells them to. A sequential log gets the errors
+// from its file system.
+func withFaults(kind Kind, s Stores) Stores {
+	if kind == Bolt {
+		s.Logs = faultyLogs{s.Logs}
+	}
+	s.Logs, s.Stable = stoppingLogs{s.Logs}, faultyStable{s.Stable}
 	return s
+}
+
+// stoppingLogs has the points at which a test can stop the process.
+type stoppingLogs struct{ raft.LogStore }
+
+func (s stoppingLogs) StoreLogs(logs []*raft.Log) error {
+	defer faults.Pass(faults.Appended)
+	return faults.During(faults.Append, func() error { return s.LogStore.StoreLogs(logs) })
 }
 
 // store calls do, which is one bolt transaction: a write and a sync. An injected write error
@@ -34,11 +49,7 @@ func (s faultyLogs) StoreLog(log *raft.Log) error {
 }
 
 func (s faultyLogs) StoreLogs(logs []*raft.Log) error {
-	err := store(func() error {
-		return faults.During(faults.Append, func() error { return s.LogStore.StoreLogs(logs) })
-	})
-	faults.Pass(faults.Appended)
-	return err
+	return store(func() error { return s.LogStore.StoreLogs(logs) })
 }
 
 func (s faultyLogs) DeleteRange(low, high uint64) error {

@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/cantus-bus/cantus/cluster/datadir"
-	"github.com/cantus-bus/cantus/cluster/raftlog/boltstore"
+	"github.com/cantus-bus/cantus/internal/vfs"
 )
 
 // SeveralLogs is the raft log of one node, in which entries that cannot be read are replaced by
@@ -36,12 +36,12 @@ func OpenSeveral(dirs []string) (*SeveralLogs, func(), error) {
 		}
 	}
 	for _, dir := range dirs {
-		s, err := boltstore.OpenReadOnly(filepath.Join(dir, datadir.RaftDir, datadir.LogFile))
+		s, err := folder{vfs.OS(), filepath.Join(dir, datadir.RaftDir)}.openReadOnly()
 		if err != nil {
 			errs = append(errs, err)
 			continue
 		}
-		logs, closers = append(logs, checkedLogs{s}), append(closers, s.Close)
+		logs, closers = append(logs, s), append(closers, s.Close)
 	}
 	if len(logs) == 0 {
 		return nil, nil, errors.Join(errs...)

@@ -5,15 +5,13 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"github.com/cantus-bus/cantus/cluster/datadir"
 	"github.com/cantus-bus/cantus/cluster/raftlog/boltstore"
+	"github.com/cantus-bus/cantus/internal/vfs"
 )
-
-// logMmap is the address space that bolt maps for the log, in bytes. With less, bolt would map a
-// growing log again and again, and block all readers each time.
-const logMmap = 8 << 30
 
 // ErrNoKey is the text of the error that a StableStore returns for a key that it does not have.
 // Raft compares the text too.
@@ -36,10 +34,10 @@ func InMemory() Stores {
 	return Stores{Logs: m, Stable: m, Close: func() error { return nil }}
 }
 
-// Open opens the stores in a folder, and creates them if they do not exist. It returns a
-// *datadir.Damage if one of them is damaged.
-func Open(dir string) (Stores, error) {
-	logs, err := boltstore.Open(filepath.Join(dir, datadir.LogFile), logMmap)
+// Open opens the stores in a folder, and creates them if they do not exist. If the log is in
+// another kind of store, Open moves it. It returns a *datadir.Damage if a store is damaged.
+func Open(dir string, kind Kind, log hclog.Logger) (Stores, error) {
+	logs, err := folder{vfs.OS(), dir}.openLog(kind, log)
 	if err != nil {
 		return Stores{}, err
 	}
@@ -47,8 +45,8 @@ func Open(dir string) (Stores, error) {
 	if err != nil {
 		return Stores{}, errors.Join(err, logs.Close())
 	}
-	return withFaults(Stores{
-		Logs:   checkedLogs{logs},
+	return withFaults(logs.kind, Stores{
+		Logs:   logs,
 		Stable: checkedStable{stable},
 		Close:  func() error { return errors.Join(logs.Close(), stable.Close()) },
 	}), nil

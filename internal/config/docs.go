@@ -71,8 +71,9 @@ var docs = map[string]string{
 	"retention.count": "A window may be dropped when the windows after it have this many " +
 		"messages. 0: no limit.",
 
-	"log":       "The Raft log, which is also the write-ahead log.",
-	"log.store": "Storage engine of the log.",
+	"log": "The Raft log, which is also the write-ahead log.",
+	"log.store": "Storage engine of the log. After a change, the node moves its log at the next " +
+		"start, and needs room for a second copy meanwhile.",
 	"log.codec": "Compression of log entries. It is used only for entries that it shrinks by at " +
 		"least an eighth.",
 	"log.min_free": "Publishes are refused while the disk of the data folder has less free space " +

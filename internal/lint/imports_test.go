@@ -41,6 +41,7 @@ var layers = map[string]int{
 	"fsm":                       30,
 	"cluster/raftlog":           23,
 	"cluster/raftlog/boltstore": 22,
+	"cluster/raftlog/seqlog":    22,
 	"tipstore/profile":          22, // compares the tip with the queues of heapbench
 	"cluster/datadir":           21,
 	"subtree":                   20,

@@ -68,7 +68,7 @@ func removeDamaged(n *node.Node) (err error) {
 // raftFolder holds the log, the term and the vote of a node.
 const raftFolder = "raft"
 
-// flipRaftFault damages a file that a running node has mapped into memory. The node may exit at
+// flipRaftFault damages a file that a running node has open. The node may exit at
 // once, or find the damage at the next start.
 func flipRaftFault() Fault {
 	return Fault{Name: "flip-raft",
@@ -80,7 +80,7 @@ func flipRaftFault() Fault {
 			}
 			n := a.targets[0]
 			path, err := a.chooseFileIn(n, raftFolder, func(name string) bool {
-				return strings.HasSuffix(name, ".db")
+				return strings.HasSuffix(name, ".db") || strings.HasSuffix(name, ".seg")
 			})
 			if err != nil || path == "" {
 				return nil, err

@@ -54,10 +54,10 @@ func kindOf(dir, path string) (kind string) {
 	return kind
 }
 
-// ignored reports whether no node reads files of a kind: unfinished files, and damaged ones that
-// were moved aside.
+// ignored reports whether no node reads files of a kind: unfinished and spare files, and damaged
+// ones that were moved aside.
 func ignored(kind string) bool {
-	return kind == "LOCK" || strings.HasSuffix(kind, ".tmp") ||
+	return kind == "LOCK" || strings.HasSuffix(kind, ".tmp") || strings.HasSuffix(kind, ".spare") ||
 		strings.Contains(kind, "quarantine/") || strings.HasPrefix(kind, "damaged-")
 }
 
