@@ -60,5 +60,6 @@ func (n *Node) stopRaft() {
 	if err := n.raft.Shutdown().Error(); err != nil {
 		n.log.Warn("cannot shut down raft", "error", err)
 	}
+	_ = n.raft.overlap.Flush() // the guard has reported the error
 	n.stopLeadership()
 }

@@ -50,8 +50,9 @@ func raftConfig(o Options, id string, elections chan<- bool) *raft.Config {
 //
 //	stores       the log and the vote on disk
 //	└ guard      fails the node if a store returns an error or hangs
-//	  └ cache    the newest entries, for followers
-//	    └ logs   what raft gets: see startup.Files.Open
+//	  └ overlap  lets a leader send entries while it writes them
+//	    └ cache  the newest entries, for followers
+//	      └ logs what raft gets: see startup.Files.Open
 type consensus struct {
 	*raft.Raft // set by start
 	n          *Node
@@ -60,6 +61,7 @@ type consensus struct {
 	transport *raftnet.Transport
 	stores    raftlog.Stores
 	guard     *raftlog.Guard
+	overlap   *raftlog.Overlap
 	logs      raft.LogStore
 	holds     *raftlog.Holds // entries that other nodes still need
 	adapter   *raftfsm.FSM
@@ -91,6 +93,7 @@ func (c *consensus) listen() error {
 		Layer:   c.layer,
 		Locate:  c.n.raftAddrOf,
 		Holds:   c.holds,
+		Durable: func(index uint64) error { return c.overlap.Await(index) },
 		Ending:  c.n.ctx,
 		Log:     c.n.log,
 		Metrics: c.n.metrics.set,
@@ -118,7 +121,13 @@ func (c *consensus) open() (err error) {
 		Applied:    c.n.positions.index.Load,
 		Metrics:    raftlog.NewMetrics(c.n.metrics.set),
 	})
+	c.overlap = raftlog.NewOverlap(c.guard, c.leadsOthers)
 	return nil
+}
+
+// leadsOthers reports whether this node leads, and needs another node for a majority.
+func (c *consensus) leadsOthers() bool {
+	return c.onFiles.Load() && c.isLeader() && len(c.voters()) > 1
 }
 
 // openStores opens the stores of the log and the vote. If the files of this node are damaged, it
@@ -165,7 +174,7 @@ func (c *consensus) start() error {
 		Sealed:     func() { task.Kick(n.snapshotter.sealed) },
 		Fail:       n.fail,
 	})
-	logs := raftlog.NewCache(c.guard, raftlog.CacheBytes)
+	logs := raftlog.NewCache(c.overlap, raftlog.CacheBytes)
 	if n.mending != nil {
 		return c.startIdle(logs)
 	}
@@ -236,7 +245,7 @@ func (c *consensus) newRaft(snapshots *snapshot.Store) (r *raft.Raft, err error)
 	if snapshots != nil {
 		store = snapshots
 	}
-	r, err = raft.NewRaft(config, c.adapter, c.logs, c.guard, store, c.transport)
+	r, err = raft.NewRaft(config, c.adapter, c.logs, c.overlap, store, c.transport)
 	if err != nil { // raft cannot read its log, its vote or its snapshot
 		return nil, damaged(errors.Join(err, c.adapter.RestoreError()))
 	}

@@ -25,12 +25,17 @@ func (g *Transport) AppendEntriesPipeline(id raft.ServerID,
 // AppendEntries implements raft.Transport. The log is held for a node that has fetched a snapshot,
 // until the node has all committed entries. If they were deleted earlier, it would have to fetch
 // another snapshot, again and again.
+//
+// Raft learns that the node has the entries only when they are durable here too.
 func (g *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	err := g.NetworkTransport.AppendEntries(id, g.addrOf(id, target), req, resp)
 	if err == nil && resp.Success && req.PrevLogEntry > 0 {
 		g.holds.Reached(string(id), req.PrevLogEntry+uint64(len(req.Entries)),
 			req.LeaderCommitIndex)
+	}
+	if n := len(req.Entries); err == nil && resp.Success && n > 0 {
+		return g.durable(req.Entries[n-1].Index)
 	}
 	return err
 }

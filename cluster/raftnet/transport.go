@@ -49,6 +49,7 @@ type Transport struct {
 	answers  task.Group                  // goroutines that answer them
 	install  atomic.Pointer[InstallFunc] // nil while the node is starting
 	holds    *raftlog.Holds
+	durable  func(index uint64) error
 	ending   context.Context
 }
 
@@ -66,6 +67,8 @@ type TransportOptions struct {
 	Locate func(id string) (addr string, ok bool)
 	// Holds keeps the log for nodes that fetch a snapshot.
 	Holds *raftlog.Holds
+	// Durable waits until this node has synced its entries up to an index. See raftlog.Overlap.
+	Durable func(index uint64) error
 	// Ending ends when nothing should wait for other nodes any more.
 	Ending  context.Context
 	Log     hclog.Logger
@@ -98,6 +101,7 @@ func NewTransport(o TransportOptions) *Transport {
 			"Snapshots sent to nodes that need entries from before the beginning of the log."),
 		installs: make(chan struct{}, maxInstalls),
 		holds:    o.Holds,
+		durable:  o.Durable,
 		ending:   o.Ending,
 	}
 	go g.forwardLoop()

@@ -27,6 +27,7 @@ func newCheckedTransport(t *testing.T, clusterID string, check Check) *Transport
 	g := NewTransport(TransportOptions{
 		Layer:   layer,
 		Holds:   raftlog.NewHolds(),
+		Durable: func(uint64) error { return nil },
 		Ending:  context.Background(),
 		Log:     hclog.NewNullLogger(),
 		Metrics: meter.New(nil),
