@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -17,8 +18,8 @@ const (
 	handOverAfter = 2
 )
 
-// diskWatch watches the free space of the disk that has the data folder. While there is too little,
-// the node refuses publishes.
+// diskWatch watches the free space of the disks of the data folder and of the log. While one has
+// too little, the node refuses publishes.
 type diskWatch struct {
 	n    *Node
 	low  atomic.Bool  // there is less than Options.MinFreeBytes
@@ -38,12 +39,14 @@ func freeBytes(dir string) (int64, error) {
 func (d *diskWatch) check() {
 	o, log := &d.n.opts, d.n.log
 	free, err := o.FreeBytes(o.DataDir)
-	if err != nil {
+	logFree, logErr := o.FreeBytes(d.n.folder.RaftDir())
+	if err := errors.Join(err, logErr); err != nil {
 		d.free.Store(-1)
 		log.Warn("cannot read the free space of the data folder's disk", "dir", o.DataDir, "error",
 			err)
 		return
 	}
+	free = min(free, logFree)
 	d.free.Store(free)
 	low := o.MinFreeBytes > 0 && free < o.MinFreeBytes
 	if d.low.Swap(low) != low {

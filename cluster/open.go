@@ -56,7 +56,7 @@ func openFolder(o *Options) (f *datadir.Folder, damage, err error) {
 
 // placeOf returns where the files of a node with these options are.
 func placeOf(o *Options) datadir.Place {
-	p := datadir.Place{Dir: o.DataDir, FS: vfs.OS(), HistoryFS: vfs.OS()}
+	p := datadir.Place{Dir: o.DataDir, LogDir: o.LogDir, FS: vfs.OS(), HistoryFS: vfs.OS()}
 	if h := o.Stream.History; h != nil {
 		p.HistoryDir = h.Dir
 		if h.FS != nil {

@@ -88,6 +88,7 @@ type Options struct {
 	//   - OnDamageRefuse: it does not start.
 	OnDamage string
 
+	LogDir          string       // folder for the log, the term and the vote; "": DataDir
 	LogStore        string       // LogStoreSequential (default), LogStoreBolt or LogStoreMemory
 	Codec           record.Codec // compression of entries; default: S2
 	Uncompressed    bool         // entries are not compressed, whatever Codec says

@@ -55,6 +55,7 @@ type Aside struct {
 type Place struct {
 	Dir        string // the data folder
 	FS         vfs.FS // file system of the data folder
+	LogDir     string // where raft/ is to be; "": in Dir, or where it is already
 	HistoryDir string // "" if the node keeps no history
 	HistoryFS  vfs.FS // file system of snapshots and history
 }
@@ -158,6 +159,9 @@ func (p *Place) finishSteps(next Identity) error {
 // raft log and the vote move together, because raft needs both. Snapshots move because their raft
 // configuration does not contain the new node.
 func (p *Place) moveState(a *Aside) error {
+	if err := p.moveRaft(a.Folder); err != nil {
+		return err
+	}
 	type move struct {
 		fs       vfs.FS
 		from, to string
@@ -165,7 +169,6 @@ func (p *Place) moveState(a *Aside) error {
 	}
 	to := filepath.Join(p.Dir, a.Folder)
 	moves := []move{
-		{p.FS, filepath.Join(p.Dir, RaftDir), filepath.Join(to, RaftDir), ""},
 		{p.HistoryFS, filepath.Join(p.Dir, SnapshotDir), filepath.Join(to, SnapshotDir), ""},
 		{p.HistoryFS, filepath.Join(p.Dir, SpareDir), filepath.Join(to, SpareDir), ""},
 		{p.FS, p.Dir, to, IdentityFile},

@@ -81,7 +81,7 @@ type Folder struct {
 // then call StandIn or Close.
 func Open(p Place, log hclog.Logger) (*Folder, error) {
 	p = p.withDefaults()
-	if err := os.MkdirAll(filepath.Join(p.Dir, RaftDir), 0o700); err != nil {
+	if err := os.MkdirAll(p.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("make data folder: %w", err)
 	}
 	lock, err := Lock(p.Dir)
@@ -92,6 +92,9 @@ func Open(p Place, log hclog.Logger) (*Folder, error) {
 		return nil, errors.Join(
 			fmt.Errorf("data folder %s: restoring a backup into it did not finish: "+
 				"restore the backup again, or empty the folder", p.Dir), lock.Close())
+	}
+	if err := p.makeRaftDir(); err != nil {
+		return nil, errors.Join(err, lock.Close())
 	}
 	f := &Folder{fs: p.FS, Dir: p.Dir, lock: lock}
 	id, err := openIdentity(&p, log)

@@ -37,13 +37,15 @@ func InMemory() Stores {
 // Open opens the stores in a folder, and creates them if they do not exist. If the log is in
 // another kind of store, Open moves it. It returns a *datadir.Damage if a store is damaged.
 func Open(dir string, kind Kind, log hclog.Logger) (Stores, error) {
-	logs, err := folder{vfs.OS(), dir}.openLog(kind, log)
+	// Bolt locks its file. So this comes first, and keeps out a second process that has another
+	// data folder with a link to dir.
+	stable, err := boltstore.Open(filepath.Join(dir, datadir.StableFile), 0)
 	if err != nil {
 		return Stores{}, err
 	}
-	stable, err := boltstore.Open(filepath.Join(dir, datadir.StableFile), 0)
+	logs, err := folder{vfs.OS(), dir}.openLog(kind, log)
 	if err != nil {
-		return Stores{}, errors.Join(err, logs.Close())
+		return Stores{}, errors.Join(err, stable.Close())
 	}
 	return withFaults(logs.kind, Stores{
 		Logs:   logs,

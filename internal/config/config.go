@@ -80,6 +80,7 @@ type Retention struct {
 
 // Log is the section "log".
 type Log struct {
+	Dir           string `key:"dir"`
 	Store         string `key:"store" default:"sequential" enum:"sequential,bolt"`
 	Codec         string `key:"codec" default:"s2" enum:"s2,lz4,zstd,none"`
 	MinFree       Size   `key:"min_free" default:"256MiB"`

@@ -72,12 +72,14 @@ var docs = map[string]string{
 		"messages. 0: no limit.",
 
 	"log": "The Raft log, which is also the write-ahead log.",
+	"log.dir": "Folder for the log of a new node, to keep it on another disk than history. " +
+		"Empty means the data folder.",
 	"log.store": "Storage engine of the log. After a change, the node moves its log at the next " +
 		"start, and needs room for a second copy meanwhile.",
 	"log.codec": "Compression of log entries. It is used only for entries that it shrinks by at " +
 		"least an eighth.",
-	"log.min_free": "Publishes are refused while the disk of the data folder has less free space " +
-		"than this.",
+	"log.min_free": "Publishes are refused while the disk of the data folder or of the log has " +
+		"less free space than this.",
 	"log.snapshot_bytes": "Size of the log entries after which a node takes a snapshot, at the " +
 		"end of a window. A restart replays only the entries after the snapshot.",
 	"log.keep_bytes": "Size of the log entries that are kept before a snapshot for nodes that " +

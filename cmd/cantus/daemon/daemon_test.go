@@ -220,6 +220,8 @@ func TestEveryKeyHasAnEffect(t *testing.T) {
 		"raft.lease_timeout":           "200ms",
 		"raft.commit_timeout":          "7ms",
 		"raft.stall_limit":             "9s",
+		"log.store":                    "bolt",
+		"log.dir":                      "/fast",
 		"http.pprof":                   "true",
 		"history.window_bytes":         "1MiB",
 		"history.window_age":           "1m",
@@ -235,7 +237,6 @@ func TestEveryKeyHasAnEffect(t *testing.T) {
 	elsewhere := map[string]bool{
 		"listen.client": true, "listen.http": true, // used by Start
 		"logging.level": true, "logging.json": true, // used by the command
-		"log.store": true, // has only one allowed value
 	}
 	options := func(set ...string) string {
 		fixed := []string{"node.data=/d", "cluster.join=y:1", "raft.election_timeout=5s"}

@@ -45,6 +45,7 @@ func clusterOptions(c *config.Config, o Options, registry prometheus.Registerer)
 		Stream:           streamOptions(c),
 		History:          historyPolicy(c),
 		OnDamage:         c.Node.OnDamage,
+		LogDir:           c.Log.Dir,
 		LogStore:         c.Log.Store,
 		Codec:            codecs[c.Log.Codec],
 		Uncompressed:     c.Log.Codec == "none",

@@ -1,0 +1,73 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+// raft/ may be on another disk than the rest of the data folder: it may be a link or a mount point.
+// So every tool finds it without the node's configuration.
+
+// makeRaftDir creates raft/ if it does not exist, and checks that it is in LogDir if that is set.
+func (p *Place) makeRaftDir() error {
+	path := filepath.Join(p.Dir, RaftDir)
+	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+		if err := p.createRaftDir(path); err != nil {
+			return fmt.Errorf("make the folder of the raft log: %w", err)
+		}
+	}
+	target, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return fmt.Errorf("find the raft log: %s: %w: mount its disk; if that is lost, remove the link",
+			path, err)
+	}
+	if p.LogDir != "" && !sameFile(p.LogDir, target) && !sameFile(p.LogDir, filepath.Dir(target)) {
+		return fmt.Errorf("log.dir is %s, but the raft log is in %s: move that folder into %[1]s and make %[3]s a link to it, or unset log.dir",
+			p.LogDir, target, path)
+	}
+	return nil
+}
+
+// createRaftDir creates raft/. In LogDir it gets a new name, so that a node never takes the log of
+// another node, or that of a data folder that was emptied.
+func (p *Place) createRaftDir(path string) error {
+	if p.LogDir == "" {
+		return os.Mkdir(path, 0o700)
+	}
+	parent, err := filepath.Abs(p.LogDir)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(parent, 0o700); err != nil {
+		return err
+	}
+	target, err := os.MkdirTemp(parent, RaftDir+"-")
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(p.FS.SyncDir(parent), p.FS.SyncDir(filepath.Dir(parent))); err != nil {
+		return err
+	}
+	return errors.Join(os.Symlink(target, path), p.FS.SyncDir(p.Dir))
+}
+
+func sameFile(a, b string) bool {
+	x, err1 := os.Stat(a)
+	y, err2 := os.Stat(b)
+	return err1 == nil && err2 == nil && os.SameFile(x, y)
+}
+
+// moveRaft moves the files of raft/ aside. If they are on another disk, they go to a folder within
+// raft/.
+func (p *Place) moveRaft(aside string) error {
+	from := filepath.Join(p.Dir, RaftDir)
+	err := moveFiles(p.FS, from, filepath.Join(p.Dir, aside, RaftDir), "")
+	if errors.Is(err, syscall.EXDEV) {
+		return moveFiles(p.FS, from, filepath.Join(from, aside), "")
+	}
+	return err
+}
