@@ -46,11 +46,14 @@ func (d *diskWatch) check() {
 			err)
 		return
 	}
-	free = min(free, logFree)
+	dir := o.DataDir
+	if logFree < free {
+		free, dir = logFree, d.n.folder.RaftDir()
+	}
 	d.free.Store(free)
 	low := o.MinFreeBytes > 0 && free < o.MinFreeBytes
 	if d.low.Swap(low) != low {
-		log.Warn("free disk space passed the limit", "free_bytes", free, "limit_bytes",
+		log.Warn("free disk space passed the limit", "dir", dir, "free_bytes", free, "limit_bytes",
 			o.MinFreeBytes, "publishes_refused", low)
 	}
 }
@@ -62,6 +65,9 @@ func (d *diskWatch) run(ctx context.Context) {
 	bad := 0
 	for pause.For(ctx, diskInterval) {
 		d.check()
+		if shrink := d.n.raft.stores.Shrink; shrink != nil && d.low.Load() {
+			shrink()
+		}
 		if !d.n.raft.isLeader() || !d.low.Load() && !d.n.stream.ArchivingFails() {
 			bad = 0
 			continue

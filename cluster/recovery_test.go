@@ -125,8 +125,8 @@ func TestRecoverTellsWhatIsMissing(t *testing.T) {
 		seq    uint64 // last one that can be recovered; 0: none, 1: one after the snapshot
 	}{
 		"an entry":  {firstSegment, flipEntry, "entries from there on are missing", 1},
-		"the log":   {"raft/log.db", cutHalf, "what came after the snapshot is missing", snapshot},
-		"no log":    {"raft/log.db", remove, "what came after the snapshot is missing", snapshot},
+		"the head":  {"raft/log.db", cutHalf, "may lack its newest entries", uint64(len(h.all))},
+		"no log":    {"raft/log*", remove, "what came after the snapshot is missing", snapshot},
 		"snapshots": {"s*/*", remove, "copy the files in snapshots from another node", 0},
 	} {
 		dir, data := filepath.Join(t.TempDir(), "old"), filepath.Join(t.TempDir(), "new")
@@ -152,7 +152,7 @@ func TestRecoverTellsWhatIsMissing(t *testing.T) {
 		case err != nil || r.Restored == nil || !strings.Contains(r.Missing, test.says):
 			t.Errorf("%s: %+v, %v", name, r, err)
 		case test.seq == 1 && (r.Seq <= snapshot || r.Seq >= uint64(len(h.all))),
-			test.seq > 1 && r.Seq != snapshot:
+			test.seq > 1 && r.Seq != test.seq:
 			t.Errorf("%s: recovered up to seq %d of %d, the snapshot has %d", name, r.Seq,
 				len(h.all), snapshot)
 		}
@@ -175,7 +175,7 @@ func TestRecoverFromSeveral(t *testing.T) {
 	a, b, whole := c.Members[0], c.Members[1], c.Members[2]
 	h.damage(a, "s*/*", remove)
 	h.damage(a, firstSegment, flipEntry)
-	h.damage(b, "raft/log.db", cutHalf)
+	h.damage(b, "raft/log*", remove)
 	o := recovery.Options{Dir: a.Dir, Also: []string{b.Dir}}
 	if r, err := recovery.Run(testContext(t), o); !errors.Is(err, recovery.ErrPartial) ||
 		r.Seq == 0 || r.Seq >= uint64(len(h.all)) {

@@ -1,8 +1,11 @@
 package cluster
 
 import (
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/cantus-bus/cantus/fsm"
 	"github.com/cantus-bus/cantus/internal/bubble"
@@ -30,6 +33,51 @@ func TestLeaderSendsWhileItSyncs(t *testing.T) {
 		leader.disk.resume()
 		if r := <-result; r.Code != fsm.OK {
 			t.Error(r)
+		}
+	})
+}
+
+func TestFollowersSyncBeforeTheyAnswer(t *testing.T) {
+	bubble.Test(t, t.Name(), func(t *testing.T) {
+		c := newSimCluster(t, 1, simFounders)
+		c.start()
+		defer c.end()
+		time.Sleep(20 * time.Second)
+		leader := c.leader()
+		for _, n := range c.nodes {
+			if n != leader {
+				n.disk.pause()
+				defer n.disk.resume()
+			}
+		}
+		result := submitTo(t, leader.process().node, "x")
+		if time.Sleep(200 * time.Millisecond); len(result) > 0 {
+			t.Errorf("only the leader has synced the message: %v", <-result)
+		}
+	})
+}
+
+// TestNewTermWaitsForTheLog lets one write of the leader hang. The node must not enter the next
+// term, in which it would answer for that entry.
+func TestNewTermWaitsForTheLog(t *testing.T) {
+	bubble.Test(t, t.Name(), func(t *testing.T) {
+		c := newSimCluster(t, 1, simFounders)
+		c.start()
+		defer c.end()
+		time.Sleep(20 * time.Second)
+		leader, gate := c.leader(), make(chan struct{})
+		defer close(gate)
+		old := leader.process().node
+		term := old.raft.CurrentTerm()
+		leader.disk.change(func() { leader.disk.gate = gate })
+		submitTo(t, old, "x")
+		time.Sleep(100 * time.Millisecond)
+		leader.disk.change(func() { leader.disk.gate = nil })
+		other := c.nodes[(slices.Index(c.nodes, leader)+1)%simFounders].process().node
+		other.raft.transport.ElectNow(raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax})
+		time.Sleep(200 * time.Millisecond)
+		if a, b := old.raft.CurrentTerm(), other.raft.CurrentTerm(); a != term || b == term {
+			t.Errorf("after term %d, the old leader is in term %d and the candidate in %d", term, a, b)
 		}
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/cantus-bus/cantus/internal/vfs"
 )
 
 // raft/ may be on another disk than the rest of the data folder: it may be a link or a mount point.
@@ -15,7 +17,8 @@ import (
 // makeRaftDir creates raft/ if it does not exist, and checks that it is in LogDir if that is set.
 func (p *Place) makeRaftDir() error {
 	path := filepath.Join(p.Dir, RaftDir)
-	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) ||
+		p.LogDir != "" && !sameFile(p.LogDir, path) && isRestored(path) {
 		if err := p.createRaftDir(path); err != nil {
 			return fmt.Errorf("make the folder of the raft log: %w", err)
 		}
@@ -49,10 +52,23 @@ func (p *Place) createRaftDir(path string) error {
 	if err != nil {
 		return err
 	}
+	// If a crash loses the term of a restored node here, the node takes it from its snapshot.
+	if term, err := os.ReadFile(filepath.Join(path, StableFile)); err == nil {
+		if err := vfs.Replace(p.FS, filepath.Join(target, StableFile), term); err != nil {
+			return err
+		}
+	}
 	if err := errors.Join(p.FS.SyncDir(parent), p.FS.SyncDir(filepath.Dir(parent))); err != nil {
 		return err
 	}
-	return errors.Join(os.Symlink(target, path), p.FS.SyncDir(p.Dir))
+	return errors.Join(os.RemoveAll(path), os.Symlink(target, path), p.FS.SyncDir(p.Dir))
+}
+
+// isRestored reports whether raft/ is as a restore leaves it: a plain folder with only the term.
+func isRestored(path string) bool {
+	_, notLink := os.Readlink(path)
+	files, _ := os.ReadDir(path)
+	return notLink != nil && len(files) == 1 && files[0].Name() == StableFile
 }
 
 func sameFile(a, b string) bool {

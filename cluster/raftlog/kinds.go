@@ -37,6 +37,12 @@ type logStore struct {
 	kind Kind
 }
 
+func (s logStore) shrink() {
+	if l, ok := s.LogStore.(*seqlog.Log); ok {
+		l.Shrink()
+	}
+}
+
 // folder is the folder with raft's files. Bolt does not use fs.
 type folder struct {
 	fs  vfs.FS

@@ -119,6 +119,26 @@ func TestMoveStopsAtEveryStep(t *testing.T) {
 	}
 }
 
+// fickleLog is a log whose entries are different each time.
+type fickleLog struct {
+	raft.LogStore
+	reads *byte
+}
+
+func (l fickleLog) GetLog(index uint64, e *raft.Log) error {
+	*l.reads++
+	*e = raft.Log{Index: index, Data: []byte{*l.reads}}
+	return nil
+}
+
+func TestMoveComparesTheCopy(t *testing.T) {
+	f, want := newFolder(t, Bolt, 5)
+	if f.move(fickleLog{logOf(t, []uint64{1}), new(byte)}, Sequential, quiet) == nil {
+		t.Error("a wrong copy was accepted")
+	}
+	wantLog(t, f, Bolt, want)
+}
+
 func TestBoltFileBesideSegmentsIsDamage(t *testing.T) {
 	f, _ := newFolder(t, Sequential, 5)
 	other, _ := newFolder(t, Bolt, 0)

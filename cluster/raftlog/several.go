@@ -2,11 +2,13 @@ package raftlog
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/cantus-bus/cantus/cluster/datadir"
+	"github.com/cantus-bus/cantus/cluster/raftlog/seqlog"
 	"github.com/cantus-bus/cantus/internal/vfs"
 )
 
@@ -20,6 +22,8 @@ type SeveralLogs struct {
 	// Guess is the index of the first replaced entry that may be wrong, because no later entry can
 	// be read in the node's own log. It is 0 if there is none.
 	Guess uint64
+	// Doubt is why the log may lack its newest entries, or nil.
+	Doubt error
 }
 
 // OpenSeveral opens the raft logs in several data folders, without changing them. The first log
@@ -37,11 +41,10 @@ func OpenSeveral(dirs []string) (*SeveralLogs, func(), error) {
 	}
 	for _, dir := range dirs {
 		s, err := folder{vfs.OS(), filepath.Join(dir, datadir.RaftDir)}.openReadOnly()
-		if err != nil {
-			errs = append(errs, err)
+		if errs = append(errs, err); err != nil {
 			continue
 		}
-		logs, closers = append(logs, s), append(closers, s.Close)
+		logs, closers = append(logs, s.LogStore), append(closers, s.Close)
 	}
 	if len(logs) == 0 {
 		return nil, nil, errors.Join(errs...)
@@ -51,7 +54,13 @@ func OpenSeveral(dirs []string) (*SeveralLogs, func(), error) {
 		closeAll()
 		return nil, nil, err
 	}
-	return &SeveralLogs{LogStore: logs[0], others: logs[1:], last: last}, closeAll, nil
+	s := &SeveralLogs{LogStore: logs[0], others: logs[1:], last: last}
+	if errs[0] != nil {
+		s.Doubt = fmt.Errorf("it is that of another node: %w", errs[0])
+	} else if l, ok := logs[0].(*seqlog.Log); ok {
+		s.Doubt = l.HeadLost
+	}
+	return s, closeAll, nil
 }
 
 // GetLog implements raft.LogStore. If an entry cannot be read, it is taken from another log. If two

@@ -26,6 +26,7 @@ type Stores struct {
 	Logs   raft.LogStore
 	Stable raft.StableStore // the term and the vote
 	Close  func() error
+	Shrink func() // frees disk space that only makes the log faster; may be nil
 }
 
 // InMemory returns stores that lose their content when the process ends.
@@ -50,6 +51,7 @@ func Open(dir string, kind Kind, log hclog.Logger) (Stores, error) {
 	return withFaults(logs.kind, Stores{
 		Logs:   logs,
 		Stable: checkedStable{stable},
+		Shrink: logs.shrink,
 		Close:  func() error { return errors.Join(logs.Close(), stable.Close()) },
 	}), nil
 }

@@ -3,6 +3,7 @@ package raftnet
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -205,5 +206,16 @@ func TestAppendsAreNotPipelined(t *testing.T) {
 	}
 	if !errors.Is(err, raft.ErrPipelineReplicationNotSupported) {
 		t.Fatalf("AppendEntriesPipeline returned %v", err)
+	}
+}
+
+func TestAnswerWaitsForTheLeadersDisk(t *testing.T) {
+	a, b := newTestTransport(t, "x"), newTestTransport(t, "x")
+	a.durable = func(index uint64) error { return fmt.Errorf("entry %d is not synced", index) }
+	answerOne(b, &raft.AppendEntriesResponse{Success: true})
+	req := &raft.AppendEntriesRequest{Entries: []*raft.Log{{Index: 1}, {Index: 2}}}
+	err := a.AppendEntries("b", b.LocalAddr(), req, &raft.AppendEntriesResponse{})
+	if fmt.Sprint(err) != "entry 2 is not synced" {
+		t.Error(err)
 	}
 }

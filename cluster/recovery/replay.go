@@ -77,6 +77,9 @@ func (r *recovery) applyLog(ctx context.Context, machine *raftfsm.FSM,
 		return last
 	}
 	defer closeLogs()
+	if logs.Doubt != nil {
+		r.addMissing("the log may lack its newest entries: %v", logs.Doubt)
+	}
 	first, end, err := raftlog.Bounds(logs)
 	switch {
 	case err != nil:

@@ -35,3 +35,15 @@ func TestDamagedEntryAtSnapshot(t *testing.T) {
 		t.Errorf("applied up to entry %d, missing: %q", last.Index, r.result.Missing)
 	}
 }
+
+func TestLogOfAnotherNodeIsReported(t *testing.T) {
+	other := t.TempDir()
+	must.Do(t, os.Mkdir(filepath.Join(other, datadir.RaftDir), 0o700))
+	s, err := boltstore.Open(filepath.Join(other, datadir.RaftDir, datadir.LogFile), 0)
+	must.Do(t, err)
+	must.Do(t, s.Close())
+	r := recovery{dir: t.TempDir(), o: Options{Also: []string{other}}}
+	if r.applyLog(t.Context(), nil, nil); !strings.Contains(r.result.Missing, "another node") {
+		t.Errorf("missing: %q", r.result.Missing)
+	}
+}

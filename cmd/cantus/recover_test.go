@@ -40,7 +40,7 @@ func TestRecoverCommand(t *testing.T) {
 	if got := everything(t, again); got != want {
 		t.Errorf("read %d bytes from the new cluster, %d from the old", len(got), len(want))
 	}
-	if err := os.Remove(filepath.Join(old, "raft", "log.db")); err != nil {
+	if err := os.RemoveAll(filepath.Join(old, "raft")); err != nil {
 		t.Fatal(err)
 	}
 	r = cantus(t, noServer, "recover", old, "--data", data+"2")

@@ -7,7 +7,7 @@ import (
 
 // sectorBytes is the unit in which unsynced changes of an Editable survive a crash. It is smaller
 // than on any disk, so that small files have many outcomes.
-const sectorBytes = 16
+const sectorBytes = 8
 
 // Edit implements FS. If it creates the file, the hook gets OpCreate.
 func (m *Mem) Edit(name string) (Editable, error) {

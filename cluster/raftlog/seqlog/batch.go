@@ -13,7 +13,7 @@ import (
 // and my entries follow them. So a batch without entries cuts the beginning or the end of the log.
 // Integers are little-endian, and checksums are CRC-32C.
 //
-//	header   0 u32 checksum of the rest of the header, seeded with the id of the log
+//	header   0 u32 checksum of the rest of the header, XOR the id of the log
 //	         4 u32 checksum of the previous batch's header, which may be in the previous segment
 //	         8 u32 number of this segment     12 u32 offset of this batch in it
 //	        16 u64 first                      24 u64 from
@@ -91,7 +91,7 @@ func (h *header) encode(b []byte, id uint32, entries []*raft.Log) []byte {
 	le.PutUint32(b[36:], h.bytes)
 	le.PutUint32(b[40:], h.rowsSum)
 	le.PutUint32(b[44:], h.cuts)
-	h.sum = checksum(id, b[4:headerSize])
+	h.sum = checksum(0, b[4:headerSize]) ^ id
 	le.PutUint32(b, h.sum)
 	return b[:h.bytes]
 }
@@ -101,9 +101,12 @@ func claims(b []byte, p place) bool {
 	return len(b) >= headerSize && le.Uint32(b[12:]) == p.offset && le.Uint32(b[8:]) == p.segment
 }
 
+// idOf returns the id of the log that has written an undamaged header.
+func idOf(b []byte) uint32 { return le.Uint32(b) ^ checksum(0, b[4:headerSize]) }
+
 // decodeHeader returns false unless b begins with a header that this log has written at p.
 func decodeHeader(b []byte, id uint32, p place) (h header, ok bool) {
-	if !claims(b, p) || le.Uint32(b) != checksum(id, b[4:headerSize]) {
+	if !claims(b, p) || idOf(b) != id {
 		return h, false
 	}
 	h = header{

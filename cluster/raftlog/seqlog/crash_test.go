@@ -158,3 +158,20 @@ func TestOpenWritesAnUnsyncedBatchAgain(t *testing.T) {
 	}
 	wantOneOf(t, open(t, on(m.Crash(nil))), entries(1, 5, 1))
 }
+
+func TestOpenKeepsOneMarkWhole(t *testing.T) {
+	r := rand.New(rand.NewSource(1))
+	for i := range 400 {
+		m, want, _ := unsynced(t)
+		if i%2 == 0 {
+			edit(t, m, testHead, func(b []byte) []byte { b[recentMark]++; return b })
+		}
+		m.SetHook(func(op vfs.Op, name string) error {
+			if op == vfs.OpSync && name == testHead {
+				wantOneOf(t, open(t, on(m.Crash(r))), want, entries(1, 5, 1))
+			}
+			return nil
+		})
+		open(t, on(m))
+	}
+}

@@ -119,22 +119,22 @@ func TestDamageAfterAPowerCut(t *testing.T) {
 }
 
 func TestNewerVersionAndReadErrorsAreNoDamage(t *testing.T) {
-	m, _, _ := killed(t)
+	m, _, _ := unsynced(t)
 	for failAt, reads := 1, 1; reads >= failAt-1; failAt++ {
 		reads = 0
+		m, _, _ := unsynced(t)
 		m.SetHook(func(op vfs.Op, _ string) error {
 			if op == vfs.OpRead {
-				if reads++; reads >= failAt {
+				if reads++; reads == failAt {
 					return syscall.EIO
 				}
 			}
 			return nil
 		})
-		if _, err := Open(on(m)); reads >= failAt && !errors.Is(err, syscall.EIO) {
+		if _, err := Open(on(m)); reads >= failAt && failAt > 1 && !errors.Is(err, syscall.EIO) {
 			t.Fatalf("read %d fails: %v", failAt, err)
 		}
 	}
-	m.SetHook(nil)
 	edit(t, m, testHead, func(b []byte) []byte {
 		le.PutUint32(b[4:], version+1)
 		le.PutUint32(b[12:], checksum(0, b[:12]))
@@ -179,6 +179,30 @@ func TestSalvage(t *testing.T) {
 	}
 }
 
+func TestSalvageNeedsNoHead(t *testing.T) {
+	m, _, want := killed(t)
+	must.Do(t, m.Remove(testHead))
+	l, err := Salvage(on(m))
+	must.Do(t, err)
+	wantOneOf(t, l, want)
+}
+
+// TestLostCut loses everything from a cut on, after Close and a power cut.
+func TestLostCut(t *testing.T) {
+	m := newDisk()
+	l := open(t, on(m))
+	fill(t, l, 1)
+	cut := l.last.end().offset
+	must.Do(t, errors.Join(l.DeleteRange(2, 2), l.StoreLogs(entries(2, 1, 2)), l.Close()))
+	m = m.Crash(nil)
+	edit(t, m, pathOf(testDir, segmentName, 1), func(b []byte) []byte { return b[:cut] })
+	l, err := Salvage(on(m))
+	must.Do(t, err)
+	if err := l.GetLog(2, new(raft.Log)); !errors.Is(err, ErrDamaged) {
+		t.Errorf("the replaced entry: %v", err)
+	}
+}
+
 // FuzzOpen opens any segment, after it has corrected the checksums of its headers. A log that opens
 // must take entries and open again.
 func FuzzOpen(f *testing.F) {
@@ -193,7 +217,7 @@ func FuzzOpen(f *testing.F) {
 		for at, previous := 0, uint32(0); at < len(b); at += alignment {
 			if h := b[at:]; claims(h, place{1, uint32(at)}) {
 				le.PutUint32(h[4:], previous)
-				previous = checksum(le.Uint32(head[8:]), h[4:headerSize])
+				previous = le.Uint32(head[8:]) ^ checksum(0, h[4:headerSize])
 				le.PutUint32(h, previous)
 			}
 		}

@@ -20,7 +20,7 @@ import (
 //	 4096 the durable mark, which Open and Close write and sync
 //	 8192 the recent mark, which is written after each batch and not synced
 //	mark: 0 u32 checksum of the rest, seeded with the id    4 u32 segment    8 u32 offset
-//	     12 u64 index after the last entry
+//	     12 u64 index after the last entry                     20 u32 cuts, as in a batch
 //
 // Programs that know only bolt take the file for one of a newer version, and leave it alone.
 const (
@@ -32,20 +32,22 @@ const (
 	durableMark = 1 * pageSize
 	recentMark  = 2 * pageSize
 	headSize    = 3 * pageSize
-	markSize    = 20
+	markSize    = 24
 )
 
 // mark says that everything before a place was synced.
 type mark struct {
 	synced place
-	next   uint64 // only for saying how much a damaged log has lost
-	at     int64  // offset in the head file from which the mark was read
+	next   uint64 // next and cuts say what a damaged log has lost
+	cuts   uint32
+	at     int64 // offset in the head file from which the mark was read
 }
 
 func (m mark) encode(b []byte, id uint32) []byte {
 	le.PutUint32(b[4:], m.synced.segment)
 	le.PutUint32(b[8:], m.synced.offset)
 	le.PutUint64(b[12:], m.next)
+	le.PutUint32(b[20:], m.cuts)
 	le.PutUint32(b, checksum(id, b[4:markSize]))
 	return b[:markSize]
 }
@@ -79,7 +81,8 @@ func decodeHead(b []byte) (id uint32, newest mark, err error) {
 	id, err = le.Uint32(b[8:]), fmt.Errorf("%w: both marks have wrong checksums", ErrDamaged)
 	for _, at := range []int64{durableMark, recentMark} {
 		b := b[at:]
-		m := mark{place{le.Uint32(b[4:]), le.Uint32(b[8:])}, le.Uint64(b[12:]), at}
+		synced := place{le.Uint32(b[4:]), le.Uint32(b[8:])}
+		m := mark{synced, le.Uint64(b[12:]), le.Uint32(b[20:]), at}
 		if le.Uint32(b) == checksum(id, b[4:markSize]) && !m.synced.before(newest.synced) {
 			newest, err = m, nil
 		}
@@ -113,7 +116,7 @@ func IsHead(fsys vfs.FS, path string) (bool, error) {
 
 // writeMark notes that all batches are synced. The caller must hold writing.
 func (l *Log) writeMark(at int64) error {
-	m := mark{synced: l.last.end(), next: l.last.next()}
+	m := mark{synced: l.last.end(), next: l.last.next(), cuts: l.last.cuts}
 	_, err := l.head.WriteAt(m.encode(l.markBuf[:], l.id), at)
 	return err
 }

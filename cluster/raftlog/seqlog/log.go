@@ -22,12 +22,16 @@ var (
 // safe for concurrent use.
 type Log struct {
 	Options
+	// HeadLost is why Salvage could not use the head file, or nil. Without that file, nothing
+	// proves that the end of the log is there.
+	HeadLost error
+
 	dir string
 	id  uint32
 
 	// Locks are taken in the order cutting, writing, mu.
 
-	cutting sync.Mutex // held by DeleteRange while it retires files
+	cutting sync.Mutex // held while files are retired or removed
 	stale   []uint32   // spare files from before Open; a crash may have left them a second name
 
 	writing  sync.Mutex // guards the fields up to mu

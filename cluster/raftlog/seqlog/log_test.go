@@ -191,7 +191,12 @@ func TestFilesAreUsedAgain(t *testing.T) {
 	if files, _ := Files(m, testDir); len(files) != 1+maxSpares {
 		t.Errorf("a short log has the files %q", files)
 	}
-	l = open(t, on(m.Crash(nil)))
+	crashed := m.Crash(nil)
+	l.Shrink()
+	if spares, _ := list(m, testDir, spareName); len(spares) > 0 {
+		t.Errorf("spare files after Shrink: %v", spares)
+	}
+	l = open(t, on(crashed))
 	wantOneOf(t, l, all)
 	must.Do(t, l.DeleteRange(20, 20))
 	if spares, _ := list(l.FS, testDir, spareName); len(spares) > 1 {

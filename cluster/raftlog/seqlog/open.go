@@ -30,10 +30,7 @@ func Open(o Options) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := readHead(o.FS, o.Head); errors.Is(err, fs.ErrNotExist) {
-		if len(files) > 0 {
-			return nil, damaged(o.Head, "the file is missing, but there is %s", files[0])
-		}
+	if _, err := readHead(o.FS, o.Head); errors.Is(err, fs.ErrNotExist) && len(files) == 0 {
 		if err := vfs.Replace(o.FS, o.Head, newHead()); err != nil {
 			return nil, err
 		}
@@ -49,16 +46,12 @@ func Open(o Options) (*Log, error) {
 	return s.log, nil
 }
 
-// Salvage opens a log only for reading, even if its segments are damaged. GetLog returns an error
+// Salvage opens a log only for reading, even if it is damaged. GetLog returns an error
 // for each entry that is lost.
 func Salvage(o Options) (*Log, error) {
 	s := newScan(o)
 	if err := s.run(); err != nil {
 		return nil, errors.Join(err, s.log.Close())
-	}
-	if l := s.log; l.last.end().before(s.mark.synced) {
-		l.mu.first = max(l.mu.first, 1)
-		l.mu.next = max(l.mu.first, s.mark.next)
 	}
 	return s.log, nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
 	"slices"
 
@@ -32,18 +33,38 @@ func newScan(o Options) *scan {
 	return &scan{log: &Log{Options: o, dir: filepath.Dir(o.Head), failed: errReadOnly}}
 }
 
-// run reads all files. It notes damage of segments and goes on, and returns all other errors.
-func (s *scan) run() error {
+// readHead reads the id and the mark. If the head file is missing or damaged, the id is taken from
+// the first batch.
+func (s *scan) readHead(segments []uint32) error {
 	l := s.log
 	b, err := readHead(l.FS, l.Head)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = damaged(l.Head, "the file is missing")
+	} else if err == nil {
+		if l.id, s.mark, err = decodeHead(b); err != nil {
+			err = fmt.Errorf("%s: %w", l.Head, err)
+		}
+	}
+	if !errors.Is(err, ErrDamaged) || len(segments) == 0 {
+		return err
+	}
+	s.damage, l.HeadLost = err, err
+	b, err = readHead(l.FS, pathOf(l.dir, segmentName, segments[0]))
+	if err != nil || !claims(b, place{segment: segments[0]}) {
+		return s.damage
+	}
+	l.id = idOf(b)
+	return nil
+}
+
+// run reads all files. It notes damage and goes on if it can, and returns all other errors.
+func (s *scan) run() error {
+	l := s.log
+	numbers, err := list(l.FS, l.dir, segmentName)
 	if err != nil {
 		return err
 	}
-	if l.id, s.mark, err = decodeHead(b); err != nil {
-		return fmt.Errorf("%s: %w", l.Head, err)
-	}
-	numbers, err := list(l.FS, l.dir, segmentName)
-	if err != nil {
+	if err := s.readHead(numbers); err != nil {
 		return err
 	}
 	for i, number := range numbers {
@@ -68,6 +89,10 @@ func (s *scan) checkEnds() {
 	if end, synced := l.last.end(), s.mark.synced; end.before(synced) {
 		s.note(synced.segment, "it was synced up to byte %d, but the log ends at byte %d of segment %d",
 			synced.offset, end.offset, end.segment)
+		s.skip(s.mark.cuts)
+		l.mu.first = max(l.mu.first, 1)
+		l.mu.next = max(l.mu.first, s.mark.next)
+		return
 	}
 	missing := l.mu.next - l.mu.first
 	for _, seg := range l.mu.segments {
@@ -117,14 +142,20 @@ func (s *scan) checkChain(h *header) {
 	}
 	s.note(end.segment, "the batch at byte %d is missing or wrong, and later ones follow",
 		end.offset)
-	if h.cuts != l.last.cuts { // any earlier entry may have been replaced
-		for _, seg := range l.mu.segments {
-			seg.keep(0, 0)
-		}
-	}
+	s.skip(h.cuts)
 	// The index of a segment cannot have a gap, so the rest of the file gets its own.
 	s.seg = &segment{number: s.seg.number, path: s.seg.path, file: s.seg.file}
 	l.mu.segments = append(l.mu.segments, s.seg)
+}
+
+// skip passes over lost batches, after which the log has the given number of cuts. If they have cut
+// its end, any earlier entry may have been replaced.
+func (s *scan) skip(cuts uint32) {
+	if cuts != s.log.last.cuts {
+		for _, seg := range s.log.mu.segments {
+			seg.keep(0, 0)
+		}
+	}
 }
 
 // whole reports whether the rest of a batch is there.

@@ -165,10 +165,7 @@ func (l *Log) takeSpare() (number uint32, ok bool) {
 // entries. It syncs the folder after each one, so a crash leaves no gap. The caller must hold
 // cutting.
 func (l *Log) retire() error {
-	for _, number := range l.stale {
-		_ = l.FS.Remove(pathOf(l.dir, spareName, number)) // it only takes space
-	}
-	l.stale = nil
+	l.removeStale()
 	l.writing.Lock()
 	newest := l.last.at.segment
 	l.writing.Unlock()
@@ -206,4 +203,21 @@ func (l *Log) takeUnused(newest uint32) (s *segment, keep bool) {
 		s, l.mu.segments = all[0], all[1:]
 	}
 	return s, len(l.mu.spares) < maxSpares
+}
+
+// Shrink removes the spare files, to make room on a disk that is nearly full.
+func (l *Log) Shrink() {
+	l.cutting.Lock()
+	defer l.cutting.Unlock()
+	l.mu.Lock()
+	l.stale, l.mu.spares = append(l.stale, l.mu.spares...), nil
+	l.mu.Unlock()
+	l.removeStale()
+}
+
+func (l *Log) removeStale() {
+	for _, number := range l.stale {
+		_ = l.FS.Remove(pathOf(l.dir, spareName, number)) // it only takes space
+	}
+	l.stale = nil
 }
