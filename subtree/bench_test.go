@@ -26,6 +26,7 @@ type benchStream struct {
 	time   int64
 	random []byte
 	same   []byte // payload of all messages; nil: 128 bytes of random JSON
+	noise  bool   // the payloads do not compress
 }
 
 // newBenchStream returns a stream with a number of partitions, and of topics in each.
@@ -59,6 +60,9 @@ func (s *benchStream) payload() []byte {
 		s.rand.Uint32())
 	for len(p) < 128 {
 		p = append(p, ' ')
+	}
+	if s.noise {
+		s.rand.Read(p)
 	}
 	s.random = p
 	return p[:128]
@@ -136,47 +140,6 @@ func (s *benchStream) plans(stores int) (list []PartitionPlan) {
 func perCore(b *testing.B, cpu time.Duration, n float64, unit string) {
 	b.ReportMetric(n/b.Elapsed().Seconds(), unit+"/s")
 	b.ReportMetric(n/(must.CPUTime(b)-cpu).Seconds(), unit+"/core-s")
-}
-
-func BenchmarkSeal(b *testing.B) {
-	s := newBenchStream(b, 100, 10)
-	runs := s.window(1, benchWindow)
-	var bytes, stored uint64
-	cpu := must.CPUTime(b)
-	for b.Loop() {
-		st, err := Open(vfs.OS(), filepath.Join(b.TempDir(), "history"), s.table, Options{})
-		if err != nil {
-			b.Fatal(err)
-		}
-		if err := st.Seal(Window{1, 1, benchWindow}, feed(runs)); err != nil {
-			b.Fatal(err)
-		}
-		bytes += st.Files()[0].Bytes
-		stored += uint64(st.Files()[0].Size)
-		_ = st.Close()
-	}
-	perCore(b, cpu, float64(bytes)/1e6, "MB")
-	b.ReportMetric(float64(bytes)/float64(stored), "ratio")
-}
-
-func BenchmarkRewrite(b *testing.B) {
-	for _, stores := range []int{1, 16} {
-		b.Run(fmt.Sprintf("stores=%d", stores), func(b *testing.B) {
-			s := newBenchStream(b, 100, 50)
-			st := benchHistory(b, s, 4)
-			g := Generation{FirstWindow: 1, LastWindow: 4, Plans: s.plans(stores)}
-			var bytes uint64
-			cpu := must.CPUTime(b)
-			for b.Loop() {
-				g.Number++
-				if err := st.Rewrite(context.Background(), g, nil); err != nil {
-					b.Fatal(err)
-				}
-				bytes += st.Files()[0].Bytes
-			}
-			perCore(b, cpu, float64(bytes)/1e6, "MB")
-		})
-	}
 }
 
 // readFigures say what was read. The bytes from disk and from blocks include those of other readers

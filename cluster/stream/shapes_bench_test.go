@@ -51,6 +51,22 @@ func BenchmarkOneTopic(b *testing.B) {
 	}
 }
 
+// BenchmarkPlan plans three million messages on a million topics in 1000 partitions.
+func BenchmarkPlan(b *testing.B) {
+	names := make([]string, 1_000_000)
+	for i := range names {
+		names[i] = fmt.Sprintf("k/%d/%d", i/1000, i%1000)
+	}
+	f := shuffledHistory(b, names, 3)
+	b.ReportAllocs()
+	cpu := must.CPUTime(b)
+	for b.Loop() {
+		_, _, err := f.s.NextPlan(plan.Options{MinStoreBytes: DefaultMinStoreBytes}, 1, 1000)
+		must.Do(b, err)
+	}
+	b.ReportMetric(float64((must.CPUTime(b)-cpu).Milliseconds())/float64(b.N), "cpu-ms/op")
+}
+
 // shuffledHistory publishes 100 bytes to each topic in each round, in random order.
 func shuffledHistory(b *testing.B, names []string, rounds int) *feeder {
 	s, err := New(Options{
