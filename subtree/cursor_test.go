@@ -144,7 +144,11 @@ func TestCursorErrors(t *testing.T) {
 	if err := c.Read(&v, Limit{}); !errors.Is(err, ErrTableBehind) || c.Position() != 1 {
 		t.Error(err)
 	}
-	for _, w := range []Window{{4, 3, 3}, {3, 4, 4}, {3, 3, 2}} {
+	for _, w := range []Window{
+		{Number: 4, FirstSeq: 3, LastSeq: 3},
+		{Number: 3, FirstSeq: 4, LastSeq: 4},
+		{Number: 3, FirstSeq: 3, LastSeq: 2},
+	} {
 		if err := st.Seal(w, s.runs(w)); !errors.Is(err, ErrOutOfOrder) {
 			t.Errorf("%+v: %v", w, err)
 		}

@@ -38,6 +38,9 @@ func (s *Store) tryRewrite(ctx context.Context, g Generation, l Limiter) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	if g.Format == Format2 && uint64(len(g.WindowEnds)) != g.LastWindow-g.FirstWindow+1 {
+		return fmt.Errorf("the ends of %d windows are given", len(g.WindowEnds))
+	}
 	if first, _ := s.Windows(); g.FirstWindow > 0 && g.FirstWindow <= g.LastWindow &&
 		g.LastWindow < first {
 		return nil // dropped
@@ -91,11 +94,13 @@ func (s *Store) rewrite(ctx context.Context, g Generation, files []*file, l Limi
 		FirstSeq:    first.FirstSeq,
 		LastSeq:     last.LastSeq,
 	}
-	out, err := histfile.Create(s.fs, s.newFile(meta).Path(), meta, s.table, s.spillBytes)
+	pace := &pacer{ctx: ctx, l: l}
+	out, err := histfile.Create(s.fs, s.newFile(meta).Path(), meta, s.table, histfile.WriterOptions{
+		Format: g.Format, WindowEnds: g.WindowEnds, SpillBytes: s.spillBytes, Copied: pace.read})
 	if err != nil {
 		return err
 	}
-	r := rewriter{s: s, pace: pacer{ctx: ctx, l: l}, out: out, merge: histfile.Merge{
+	r := rewriter{s: s, pace: pace, out: out, merge: histfile.Merge{
 		Reader: histfile.Reader{Op: "rewrite", Cache: s.cache},
 		Budget: s.options.CursorBytes,
 	}}
@@ -128,7 +133,7 @@ func (s *Store) rewrite(ctx context.Context, g Generation, files []*file, l Limi
 // rewriter writes the content of a generation.
 type rewriter struct {
 	s     *Store
-	pace  pacer
+	pace  *pacer
 	out   *histfile.Writer
 	merge histfile.Merge
 }
@@ -138,23 +143,31 @@ func (r *rewriter) run(files []*file, plans []PartitionPlan) (times histfile.Tim
 		return times, err
 	}
 	defer r.s.releaseAll(files)
-	byNode := make(map[topic.ID]Splitter, len(plans))
-	for _, p := range plans {
-		byNode[p.Partition] = p.Plan
-	}
+	byNode := plansByNode(plans)
 	nodes, err := r.partitionsOf(files)
 	if err != nil {
 		return times, err
 	}
 	for _, node := range nodes {
 		if err := r.partition(files, node, byNode[node]); err != nil {
-			return times, err
+			return times, r.noteDamage(files, err)
 		}
 	}
 	for _, f := range files {
 		times.Append(f.Times())
 	}
 	return times, nil
+}
+
+// noteDamage notes the damage of the file that err names, if any, and returns err.
+func (r *rewriter) noteDamage(files []*file, err error) error {
+	var e *CorruptError
+	for _, f := range files {
+		if errors.As(err, &e) && e.File == f.Name {
+			return r.s.noteDamage(f, err)
+		}
+	}
+	return err
 }
 
 // acquireAll opens files and takes a reference on each, which releaseAll gives back. After an error
@@ -213,17 +226,20 @@ func (r *rewriter) partition(files []*file, node topic.ID, plan Splitter) error 
 	for _, f := range files {
 		part, err := r.merge.Partition(f.File, node)
 		if err != nil {
-			return r.s.noteDamage(f, err)
+			return err
 		}
 		if part == nil {
 			continue
+		}
+		if part, err = r.out.Copy(f.File, part); err != nil {
+			return err
 		}
 		r.merge.AddPartition(part, 0)
 		r.merge.Begin(f.File, nil, 0)
 		err = r.copyRecords()
 		r.merge.Reset()
 		if err != nil {
-			return r.s.noteDamage(f, err)
+			return err
 		}
 	}
 	return r.out.EndPartition()

@@ -15,7 +15,7 @@ import (
 // Seal writes it again. It returns ErrOutOfOrder if the window does not follow the last one.
 // After an error history is as before, and Seal may be called again.
 //
-// Seal holds the window's records in memory, and about an eighth more.
+// Seal holds the window's records in memory, and 40 bytes for each.
 func (s *Store) Seal(w Window, next func() (run []byte, err error)) error {
 	s.sealing.Lock()
 	defer s.sealing.Unlock()
@@ -30,6 +30,7 @@ func (s *Store) seal(w Window, next func() ([]byte, error)) error {
 		return err
 	}
 	records := windowRecords{w: w, table: s.table, spare: &s.chunks}
+	defer records.release()
 	if err := records.collect(next); err != nil {
 		return err
 	}
@@ -41,7 +42,8 @@ func (s *Store) seal(w Window, next func() ([]byte, error)) error {
 		FirstSeq:    w.FirstSeq,
 		LastSeq:     w.LastSeq,
 	}
-	out, err := histfile.Create(s.fs, s.newFile(meta).Path(), meta, s.table, s.spillBytes)
+	out, err := histfile.Create(s.fs, s.newFile(meta).Path(), meta, s.table,
+		histfile.WriterOptions{Format: w.Format, SpillBytes: s.spillBytes})
 	if err != nil {
 		return err
 	}

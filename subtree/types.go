@@ -11,11 +11,19 @@ type Meta = histfile.Meta
 // Kind says whether a file holds a window or a generation.
 type Kind = histfile.Kind
 
-// KindWindow is one window, with one section per partition. KindGeneration is several windows, with
-// one section per store.
+// KindWindow is one window. KindGeneration is several windows.
 const (
 	KindWindow     = histfile.KindWindow
 	KindGeneration = histfile.KindGeneration
+)
+
+// Format is a set of rules for the blocks of a file.
+type Format = histfile.Format
+
+// Rewrite can copy blocks from a file of Format2 to another.
+const (
+	Format1 = histfile.Format1
+	Format2 = histfile.Format2
 )
 
 // Window says what Seal writes. There are no gaps: Number and FirstSeq are one above the last
@@ -23,6 +31,8 @@ const (
 type Window struct {
 	Number            uint64 // from 1
 	FirstSeq, LastSeq uint64
+	Format            Format
+	Plans             []PartitionPlan // used for partitions with 64 KiB or more for each store
 }
 
 // Generation says what Rewrite writes. The range of windows must cover whole files.
@@ -30,12 +40,22 @@ type Generation struct {
 	Number                  uint64 // ascending
 	FirstWindow, LastWindow uint64
 	Plans                   []PartitionPlan // a partition without a plan gets one store
+	Format                  Format
+	WindowEnds              []uint64 // the last seq of each window; only Format2 needs them
 }
 
 // PartitionPlan says how one partition is split into stores.
 type PartitionPlan struct {
 	Partition topic.ID // the partition's node
 	Plan      Splitter
+}
+
+func plansByNode(plans []PartitionPlan) map[topic.ID]Splitter {
+	byNode := make(map[topic.ID]Splitter, len(plans))
+	for _, p := range plans {
+		byNode[p.Partition] = p.Plan
+	}
+	return byNode
 }
 
 // Splitter assigns the topics of a partition to stores.

@@ -13,29 +13,31 @@ import (
 	"github.com/cantus-bus/cantus/subtree/histfile"
 )
 
-// The records of a window are kept in chunks of up to maxChunk bytes, or of one larger record.
-// The chunks of a partition double up to smallChunk bytes, and then grow slowly.
 const (
-	smallChunk = 1 << 10
-	maxChunk   = 256 << 10
+	// sealChunk is the size of the pieces of memory that hold the records of a window.
+	sealChunk = 256 << 10
+	// splitBytes is what a partition needs for each store of its plan to be split in a window. So
+	// a cursor can hold a block of each section of a usual window. It determines a file's bytes.
+	splitBytes = 64 << 10
 )
 
-// windowRecords collects the records of a window by partition. Each record is copied to the end of
-// its partition's records. So collecting reads memory in order, and so does writing a partition.
+// windowRecords collects the records of a window. They stay in seq order, and only their places are
+// sorted.
 type windowRecords struct {
-	w          Window
-	table      *topic.Table
-	partitions []*partitionRecords // by topic.PartitionID; nil: it has no records
-	count      uint64              // of records
-	times      histfile.Times
-	spare      *sync.Pool // of *[]byte: free chunks of maxChunk bytes
+	w       Window
+	table   *topic.Table
+	spare   *sync.Pool // of *[sealChunk]byte
+	chunks  [][]byte   // complete records; a large record has a chunk of its own
+	places  []place    // in seq order, until write
+	times   histfile.Times
+	touched byte // keeps the compiler from removing the loads of touch
 }
 
-// partitionRecords holds the records of one partition in seq order.
-type partitionRecords struct {
-	node   topic.ID
-	chunks [][]byte // complete records
-	bytes  int
+// place says where a record is.
+type place struct {
+	chunk, from, to uint32
+	topic           topic.ID
+	group           uint32 // its partition, and later its store
 }
 
 // collect calls next until it has all records of the window.
@@ -44,11 +46,11 @@ func (x *windowRecords) collect(next func() ([]byte, error)) error {
 	if n > 1<<31 {
 		return fmt.Errorf("%d messages are too many for a window", n)
 	}
-	for x.count < n {
+	x.places = make([]place, 0, min(n, 1<<21))
+	for x.nextSeq() <= x.w.LastSeq {
 		run, err := next()
 		if errors.Is(err, io.EOF) {
-			err = fmt.Errorf("the messages end before seq %d: %w", x.w.FirstSeq+x.count,
-				io.ErrUnexpectedEOF)
+			err = fmt.Errorf("the messages end before seq %d: %w", x.nextSeq(), io.ErrUnexpectedEOF)
 		}
 		if err != nil {
 			return err
@@ -64,87 +66,155 @@ func (x *windowRecords) collect(next func() ([]byte, error)) error {
 			run = rest
 		}
 	}
-	return nil
+	return x.findPartitions()
 }
+
+func (x *windowRecords) nextSeq() uint64 { return x.w.FirstSeq + uint64(len(x.places)) }
 
 // add copies a record.
 func (x *windowRecords) add(padded []byte) error {
 	rec := record.Record(padded)
-	seq, id := rec.Seq(), topic.ID(rec.Topic())
-	if want := x.w.FirstSeq + x.count; seq != want || seq > x.w.LastSeq {
-		return fmt.Errorf("a message has seq %d, want %d; the window ends at %d", seq, want,
+	if seq := rec.Seq(); seq != x.nextSeq() || seq > x.w.LastSeq {
+		return fmt.Errorf("a message has seq %d, want %d; the window ends at %d", seq, x.nextSeq(),
 			x.w.LastSeq)
 	}
-	if int(id) >= x.table.Nodes() || x.table.Partition(id) == topic.NoPartition {
-		return fmt.Errorf("message %d has the unknown topic %d", seq, id)
+	n := len(x.chunks) - 1
+	if n < 0 || len(x.chunks[n])+len(rec) > cap(x.chunks[n]) {
+		x.chunks = append(x.chunks, x.newChunk(len(rec)))
+		n++
 	}
-	x.partition(x.table.Partition(id)).add(padded, x.spare)
-	x.times.Add(seq, rec.Time())
-	x.count++
+	from := len(x.chunks[n])
+	x.chunks[n] = append(x.chunks[n], rec...)
+	x.places = append(x.places, place{chunk: uint32(n), from: uint32(from),
+		to: uint32(from + len(rec)), topic: topic.ID(rec.Topic())})
+	x.times.Add(rec.Seq(), rec.Time())
 	return nil
 }
 
-func (x *windowRecords) partition(id topic.PartitionID) *partitionRecords {
-	if int(id) >= len(x.partitions) {
-		x.partitions = append(x.partitions,
-			make([]*partitionRecords, int(id)+1-len(x.partitions))...)
+// newChunk returns an empty chunk for a record of a size.
+func (x *windowRecords) newChunk(size int) []byte {
+	if size > sealChunk/8 {
+		return make([]byte, 0, size)
 	}
-	if x.partitions[id] == nil {
-		x.partitions[id] = &partitionRecords{node: x.table.PartitionNode(id)}
+	if b, ok := x.spare.Get().(*[sealChunk]byte); ok {
+		return b[:0]
 	}
-	return x.partitions[id]
+	return make([]byte, 0, sealChunk)
 }
 
-// add copies a record into the last chunk. A large chunk is an eighth of all chunks before
-// it, so little memory is wasted.
-func (p *partitionRecords) add(rec []byte, spare *sync.Pool) {
-	n := len(p.chunks) - 1
-	if n < 0 || len(p.chunks[n])+len(rec) > cap(p.chunks[n]) {
-		size := max(len(rec), min(maxChunk, max(min(smallChunk, p.bytes), p.bytes/8)))
-		p.chunks = append(p.chunks, newChunk(size, spare))
-		n++
-	}
-	p.chunks[n] = append(p.chunks[n], rec...)
-	p.bytes += len(rec)
-}
-
-func newChunk(size int, spare *sync.Pool) []byte {
-	if size == maxChunk {
-		if b, ok := spare.Get().(*[]byte); ok {
-			return (*b)[:0]
+// release keeps the chunks for the next window.
+func (x *windowRecords) release() {
+	for _, b := range x.chunks {
+		if cap(b) == sealChunk {
+			x.spare.Put((*[sealChunk]byte)(b[:sealChunk]))
 		}
 	}
-	return make([]byte, 0, size)
 }
 
-// write writes all partitions and gives up their records.
+// findPartitions sets the group of all places. In a loop of its own, the cache misses in a large
+// topic table overlap.
+func (x *windowRecords) findPartitions() error {
+	nodes := x.table.Nodes()
+	for i := range x.places {
+		p := &x.places[i]
+		if int(p.topic) >= nodes || x.table.Partition(p.topic) == topic.NoPartition {
+			return fmt.Errorf("message %d has the unknown topic %d", x.w.FirstSeq+uint64(i),
+				p.topic)
+		}
+		p.group = uint32(x.table.Partition(p.topic))
+	}
+	return nil
+}
+
+// sortByGroup copies places to dst by a stable counting sort, and returns the groups that are not
+// empty. All groups must be below n.
+func sortByGroup(dst, places []place, n int) (groups [][]place) {
+	next := make([]uint32, n)
+	for i := range places {
+		next[places[i].group]++
+	}
+	at := uint32(0)
+	for g, count := range next {
+		if count > 0 {
+			groups = append(groups, dst[at:at+count])
+		}
+		next[g], at = at, at+count
+	}
+	for _, p := range places {
+		dst[next[p.group]] = p
+		next[p.group]++
+	}
+	return groups
+}
+
+// write writes all partitions.
 func (x *windowRecords) write(out *histfile.Writer) error {
-	list := slices.DeleteFunc(x.partitions, func(p *partitionRecords) bool { return p == nil })
-	slices.SortFunc(list, func(a, b *partitionRecords) int { return cmp.Compare(a.node, b.node) })
-	for _, p := range list {
-		if err := p.write(out, x.spare); err != nil {
+	node := func(p []place) topic.ID { return x.table.PartitionNode(topic.PartitionID(p[0].group)) }
+	partitions := sortByGroup(make([]place, len(x.places)), x.places, x.table.Partitions())
+	slices.SortFunc(partitions, func(a, b []place) int { return cmp.Compare(node(a), node(b)) })
+	plans := plansByNode(x.w.Plans)
+	for _, p := range partitions {
+		if err := x.writePartition(out, node(p), plans[node(p)], p); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (p *partitionRecords) write(out *histfile.Writer, spare *sync.Pool) error {
-	if err := out.BeginPartition(p.node, nil); err != nil {
+// writePartition writes a partition store by store, so that no block has to wait for its turn.
+func (x *windowRecords) writePartition(out *histfile.Writer, node topic.ID, plan Splitter,
+	places []place) (err error) {
+	if plan != nil && bytesAt(places) < plan.Stores()*splitBytes {
+		plan = nil
+	}
+	if err := out.BeginPartition(node, plan); err != nil {
 		return err
 	}
-	for i, chunk := range p.chunks {
-		for rest := chunk; len(rest) > 0; {
-			size := record.Scan(rest)
-			if err := out.Add(rest[:size]); err != nil {
+	stores := [][]place{places}
+	if plan != nil {
+		for i := range places {
+			if places[i].group, err = out.StoreOf(places[i].topic); err != nil {
 				return err
 			}
-			rest = rest[size:]
 		}
-		if cap(chunk) == maxChunk {
-			spare.Put(&chunk)
+		stores = sortByGroup(x.places, places, plan.Stores())
+	}
+	for _, store := range stores {
+		if err := x.writeStore(out, store); err != nil {
+			return err
 		}
-		p.chunks[i] = nil
 	}
 	return out.EndPartition()
+}
+
+func bytesAt(places []place) (n int) {
+	for _, p := range places {
+		n += int(p.to - p.from)
+	}
+	return n
+}
+
+func (x *windowRecords) writeStore(out *histfile.Writer, places []place) error {
+	if err := out.BeginStore(); err != nil {
+		return err
+	}
+	for batch := range slices.Chunk(places, 64) {
+		x.touch(batch)
+		for _, p := range batch {
+			if err := out.Add(x.chunks[p.chunk][p.from:p.to]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// touch loads records into the processor's cache, so that the misses overlap.
+func (x *windowRecords) touch(places []place) {
+	var sum byte
+	for _, p := range places {
+		b := x.chunks[p.chunk]
+		sum += b[p.from] + b[(p.from+p.to)/2] + b[p.to-1]
+	}
+	x.touched = sum
 }

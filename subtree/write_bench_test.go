@@ -38,9 +38,11 @@ func BenchmarkWrite(b *testing.B) {
 
 func (s *benchStream) writeAndRead(b *testing.B, plans []PartitionPlan, step func(string, func())) {
 	st := benchHistory(b, s, 0)
-	g := Generation{Number: 1, FirstWindow: 1, LastWindow: 4, Plans: plans}
+	g := Generation{Number: 1, FirstWindow: 1, LastWindow: 4, Plans: plans, Format: Format2}
 	for i := range g.LastWindow {
-		w := Window{Number: i + 1, FirstSeq: i*benchWindow + 1, LastSeq: (i + 1) * benchWindow}
+		w := Window{Number: i + 1, FirstSeq: i*benchWindow + 1, LastSeq: (i + 1) * benchWindow,
+			Plans: plans, Format: Format2}
+		g.WindowEnds = append(g.WindowEnds, w.LastSeq)
 		runs := s.window(w.FirstSeq, w.LastSeq)
 		step("seal", func() { must.Do(b, st.Seal(w, feed(runs))) })
 	}

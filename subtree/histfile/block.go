@@ -12,20 +12,24 @@ import (
 // block, or the records themselves if compression saves less than an eighth: then the stored size
 // is the raw size.
 //
-// The block's place, sizes, checksum and seqs are in the section's block table. Where a block ends
-// depends only on the section's records: a record that would make it longer than blockBytes begins
-// the next one.
+// The block's place, sizes, checksum and seqs are in the section's block table. A record that would
+// make a block longer than blockBytes begins the next one. In Format2 a block also ends with a
+// window in which its section got alignBytes or more. So a generation has the blocks of its
+// windows, except that small ones are joined.
 const (
 	blockBytes = 32 << 10
+	alignBytes = blockBytes / 2
 	// maxRawBlock bounds what a block may claim to decompress to.
 	maxRawBlock = record.HeaderSize + 2 + record.MaxHeaderBytes + record.MaxPayload + record.Align
 )
 
-// blockCodec compresses blocks in reused memory. The LZ4 encoder is plain Go, so it returns the
+// blockCodec compresses blocks in reused memory. Both encoders are plain Go, so they return the
 // same bytes on every machine.
 type blockCodec struct {
-	lz4 lz4.Compressor
-	out []byte
+	format Format
+	first  lz4.Compressor // for Format1
+	second compressor     // for Format2
+	out    []byte
 }
 
 // encode returns the stored form of a block, which is valid until the next call.
@@ -34,8 +38,13 @@ func (c *blockCodec) encode(raw []byte) []byte {
 		c.out = make([]byte, n)
 	}
 	out := c.out[:cap(c.out)]
-	n, err := c.lz4.CompressBlock(raw, out)
-	if err != nil || n == 0 || n > len(raw)-len(raw)/8 {
+	n := 0
+	if c.format == Format2 {
+		n = c.second.compress(raw, out)
+	} else if size, err := c.first.CompressBlock(raw, out); err == nil {
+		n = size
+	}
+	if n == 0 || !savesEnough(n, len(raw)) {
 		return raw
 	}
 	return out[:n]

@@ -2,6 +2,8 @@ package histfile
 
 import (
 	"encoding/binary"
+	"fmt"
+	"slices"
 
 	"github.com/cantus-bus/cantus/internal/topic"
 )
@@ -21,6 +23,40 @@ type topicWriter struct {
 	runs              []byte
 }
 
+// StoreOf returns the store of a topic of the open partition. The caller must add a record of it.
+func (w *Writer) StoreOf(id topic.ID) (uint32, error) {
+	t, err := w.topic(id)
+	if err != nil {
+		return 0, err
+	}
+	return t.store, nil
+}
+
+// topic returns the directory entry of a topic. When it sees a topic for the first time, it creates
+// the entry and assigns the topic to a store.
+func (w *Writer) topic(id topic.ID) (*topicWriter, error) {
+	n := len(w.topics)
+	if int(id) >= len(w.byTopic) { // a log that is replayed has created it since Create
+		w.byTopic = append(w.byTopic, make([]uint32, int(id)+1-len(w.byTopic))...)
+	}
+	if i := int(w.byTopic[id]); i < n && w.topics[i].topic == id {
+		return &w.topics[i], nil
+	}
+	store := 0
+	if w.split != nil {
+		store = w.split.StoreOf(w.table.Name(id))
+	}
+	if store < 0 || store >= len(w.stores) {
+		return nil, fmt.Errorf("the plan of partition %q puts topic %q into store %d of %d",
+			w.table.Name(w.node), w.table.Name(id), store, len(w.stores))
+	}
+	w.byTopic[id], w.topics = uint32(n), slices.Grow(w.topics, 1)[:n+1]
+	t := &w.topics[n]
+	*t = topicWriter{topic: id, store: uint32(store), runs: t.runs[:0]}
+	w.footer.maxTopic = max(w.footer.maxTopic, id)
+	return t, nil
+}
+
 // addBlock notes that a block of the topic's section holds the topic. Blocks must not decrease.
 func (t *topicWriter) addBlock(block uint32) {
 	switch {
@@ -36,6 +72,17 @@ func (t *topicWriter) addBlock(block uint32) {
 	}
 }
 
+// addEntry adds the topic's entry of a copied section, whose first block gets the number base.
+func (t *topicWriter) addEntry(e *entry, base uint32) {
+	messages := t.messages + e.messages
+	e.eachRun(func(first, last uint32) {
+		t.addBlock(base + first)
+		t.runLast, t.messages = base+last, messages
+	})
+	t.bytes += e.bytes
+	t.last = e.last
+}
+
 // appendRun appends the last run.
 func (t *topicWriter) appendRun(b []byte) []byte {
 	word := uint64(t.runFirst-t.runEnd) << 1
@@ -48,13 +95,13 @@ func (t *topicWriter) appendRun(b []byte) []byte {
 
 // appendPage appends a directory page with the first of the topics, as many as fit. It returns the
 // page's row without the offset. b must be empty.
-func appendPage(
-	b []byte, topics []topicWriter, part *Partition, sectionOf []int,
+func (w *Writer) appendPage(
+	b []byte, topics []topic.ID, part *Partition, sectionOf []int,
 ) ([]byte, pageRow) {
-	before := topics[0].topic
+	before := topics[0]
 	row := pageRow{first: before}
-	for i := range topics {
-		t := &topics[i]
+	for _, id := range topics {
+		t := &w.topics[w.byTopic[id]]
 		sec := sectionOf[t.store]
 		b = binary.AppendUvarint(b, uint64(t.topic-before))
 		b = binary.AppendUvarint(b, uint64(sec))

@@ -118,20 +118,25 @@ func (f *File) CheckCopy(op string, h vfs.File) error {
 
 // CheckHeader checks that h begins with this file's header.
 func (f *File) CheckHeader(op string, h vfs.File) error {
+	_, err := f.readHeader(op, h)
+	return err
+}
+
+func (f *File) readHeader(op string, h vfs.File) (Format, error) {
 	b := make([]byte, HeaderSize)
 	if err := f.read(op, h, b, 0); err != nil {
-		return err
+		return 0, err
 	}
 	m, wrong := decodeHeader(b)
 	if wrong != nil {
-		return f.fault(op, 0, wrong)
+		return 0, f.fault(op, 0, wrong)
 	}
 	if m.Kind != f.Meta.Kind || m.Number != f.Meta.Number ||
 		m.FirstWindow != f.Meta.FirstWindow || m.LastWindow != f.Meta.LastWindow ||
 		m.FirstSeq != f.Meta.FirstSeq || m.LastSeq != f.Meta.LastSeq {
-		return f.corrupt(op, 12, "the header names another file than the manifest", nil)
+		return 0, f.corrupt(op, 12, "the header names another file than the manifest", nil)
 	}
-	return nil
+	return formatOf(b), nil
 }
 
 func (f *File) checkSize(op string, h vfs.File) error {
@@ -151,7 +156,8 @@ func (f *File) readFooter(op string, h vfs.File) (*footer, error) {
 	if err := f.checkSize(op, h); err != nil {
 		return nil, err
 	}
-	if err := f.CheckHeader(op, h); err != nil {
+	format, err := f.readHeader(op, h)
+	if err != nil {
 		return nil, err
 	}
 	t, err := f.readTail(op, h, f.Meta.Size)
@@ -171,6 +177,7 @@ func (f *File) readFooter(op string, h vfs.File) (*footer, error) {
 		return nil, f.corrupt(op, int64(t.offset), "the footer's figures are not the manifest's",
 			nil)
 	}
+	foot.format = format
 	return foot, nil
 }
 

@@ -30,7 +30,7 @@ import "github.com/cantus-bus/cantus/internal/topic"
 //
 // Section row:
 //
-//	 0 u32 store         number in the plan; 0 in a window
+//	 0 u32 store         number in the plan; 0 without a plan
 //	 4 u32 blocks
 //	 8 u64 messages
 //	16 u64 bytes         of records with padding

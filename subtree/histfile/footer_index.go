@@ -22,6 +22,7 @@ const (
 // is an index of pages, which are read when they are needed. It does not change after Open.
 type footer struct {
 	footerHead
+	format Format       // from the header
 	offset uint64       // in the file
 	pages  []footerPage // in order of their nodes
 }

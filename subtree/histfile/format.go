@@ -28,7 +28,7 @@ import (
 //	32 u64 last window
 //	40 u64 first seq
 //	48 u64 last seq
-//	56 u32 codec        1: blocks are LZ4 blocks
+//	56 u32 codec        1 or 2: blocks are LZ4 blocks, made by Format1 or Format2
 //	60 u32 crc          CRC-32C of bytes 0-59
 //
 // Tail:
@@ -50,6 +50,19 @@ const (
 	tailSize   = 36
 )
 
+// Format is a set of rules for where blocks end and how they are compressed. All formats are read
+// in the same way.
+type Format uint32
+
+// Format2 has blocks that a rewrite can copy, and a faster encoder. See block.go.
+const (
+	Format1 Format = iota
+	Format2
+)
+
+// formatOf returns the format that a header names.
+func formatOf(header []byte) Format { return Format(le.Uint32(header[56:]) - codecLZ4) }
+
 var (
 	le         = binary.LittleEndian
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -57,7 +70,7 @@ var (
 
 func checksum(b []byte) uint32 { return crc32.Checksum(b, castagnoli) }
 
-func encodeHeader(m *Meta) []byte {
+func encodeHeader(m *Meta, f Format) []byte {
 	b := make([]byte, 0, HeaderSize)
 	b = append(b, headerMagic...)
 	b = le.AppendUint32(b, version)
@@ -67,7 +80,7 @@ func encodeHeader(m *Meta) []byte {
 	b = le.AppendUint64(b, m.LastWindow)
 	b = le.AppendUint64(b, m.FirstSeq)
 	b = le.AppendUint64(b, m.LastSeq)
-	b = le.AppendUint32(b, codecLZ4)
+	b = le.AppendUint32(b, codecLZ4+uint32(f))
 	return le.AppendUint32(b, checksum(b))
 }
 
@@ -82,7 +95,7 @@ func decodeHeader(b []byte) (Meta, *fault) {
 		return Meta{}, &fault{8, "unknown version: written by a newer program"}
 	case le.Uint32(b[60:]) != checksum(b[:60]):
 		return Meta{}, &fault{60, "wrong checksum of the header"}
-	case le.Uint32(b[56:]) != codecLZ4:
+	case formatOf(b) > Format2:
 		return Meta{}, &fault{56, "unknown codec"}
 	}
 	m := Meta{

@@ -58,7 +58,7 @@ func (s *stream) write(tb testing.TB, fs vfs.FS, m Meta, plans map[topic.ID]Spli
 		tb.Fatal(err)
 	}
 	path := filepath.Join("d", m.Name())
-	w, err := Create(fs, path, m, s.table, 3000)
+	w, err := Create(fs, path, m, s.table, WriterOptions{SpillBytes: 3000})
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -14,8 +14,8 @@ const Suffix = ".cnts"
 type Kind uint32
 
 const (
-	KindWindow     Kind = 1 + iota // one window, with one section per partition
-	KindGeneration                 // several windows, with one section per store
+	KindWindow     Kind = 1 + iota // one window
+	KindGeneration                 // several windows
 )
 
 // String returns "window" or "generation".

@@ -11,6 +11,16 @@ type sectionWriter struct {
 	rows        []blockRow
 	messages    uint64
 	bytes       uint64
+	windowEnd   uint64       // last seq of the window that the section is in
+	windowBytes uint64       // what add has added in that window
+	copies      []blockRange // in order; the offsets of these rows are those in the other files
+}
+
+// blockRange is the blocks from one number up to another, which is excluded, and the file that they
+// are copied from.
+type blockRange struct {
+	file     *File
+	from, to int
 }
 
 func (s *sectionWriter) reset() {
@@ -28,6 +38,7 @@ func (s *sectionWriter) add(rec []byte, seq uint64) {
 	s.count++
 	s.last = seq
 	s.messages++
+	s.windowBytes += uint64(len(rec))
 	s.bytes += uint64(len(rec))
 }
 
@@ -55,14 +66,17 @@ func (s *sectionWriter) clearBlock() {
 	s.raw = s.raw[:0]
 }
 
-// section describes the finished section, without its places in the file.
+// section describes the written section, without the place of its table.
 func (s *sectionWriter) section(store uint32) section {
+	last := &s.rows[len(s.rows)-1]
 	return section{
 		store:    store,
 		blocks:   uint32(len(s.rows)),
 		messages: s.messages,
 		bytes:    s.bytes,
 		first:    s.rows[0].first,
-		last:     s.rows[len(s.rows)-1].last,
+		last:     last.last,
+		data:     s.rows[0].offset,
+		dataSize: last.offset + uint64(last.stored) - s.rows[0].offset,
 	}
 }

@@ -10,10 +10,6 @@ import (
 	"github.com/cantus-bus/cantus/internal/vfs"
 )
 
-// maxReusedTopics is the size up to which a Writer reuses its map of topics. Clearing a map takes
-// as long as its largest size did, for each of the small partitions that may follow.
-const maxReusedTopics = 256
-
 // Splitter assigns the topics of a partition to stores. It must be a pure function, the same on
 // every node.
 type Splitter interface {
@@ -24,16 +20,31 @@ type Splitter interface {
 	StoreOf(topic string) int
 }
 
+// WriterOptions say how a file is written.
+type WriterOptions struct {
+	Format Format
+	// WindowEnds are the last seqs of the windows of a generation, in order. Format2 needs them.
+	WindowEnds []uint64
+	// SpillBytes bounds the compressed blocks that wait in memory, and each kind of rows of the
+	// footer. 0 means 8 MiB.
+	SpillBytes int
+	// Copied is called with the bytes of records in blocks that were copied. Its error ends the
+	// writing. Copy needs it.
+	Copied func(bytes int) error
+}
+
 // Writer writes one file under a temporary name: the final path with vfs.TempSuffix. For each
 // partition, in order of the nodes, call BeginPartition, then Add for its records in seq order,
 // then EndPartition. Call Finish at the end, or Abort at any time before. A Writer reuses its
 // memory from partition to partition.
 type Writer struct {
-	fs    vfs.FS
-	path  string // final
-	out   output
-	meta  Meta
-	table *topic.Table
+	fs     vfs.FS
+	path   string // final
+	out    output
+	meta   Meta
+	table  *topic.Table
+	o      WriterOptions
+	reader Reader // of the files that blocks are copied from
 
 	footer footerHead
 	// The encoded rows of the footer, for the partitions that have ended.
@@ -43,25 +54,25 @@ type Writer struct {
 	node   topic.ID
 	split  Splitter // nil: one store
 	stores []sectionWriter
+	direct bool // blocks are finished in their order in the file, and need no spill
 	spill  spill
 	codec  blockCodec
 
-	topics  []topicWriter
-	byTopic map[topic.ID]int32 // index in topics
-	recent  int32              // index of the topic of the last record; -1: none
+	topics []topicWriter
+	// byTopic has the index in topics for each id. It is never cleared: an index counts only if the
+	// entry there has that id.
+	byTopic []uint32
+	ids     []topic.ID
 	scratch []byte
 }
 
-// Create begins a file. m must have kind, number and ranges. spillBytes bounds the compressed
-// blocks that wait in memory, and each kind of rows of the footer; 0 means 8 MiB.
-func Create(fsys vfs.FS, path string, m Meta, t *topic.Table, spillBytes int) (*Writer, error) {
+// Create begins a file. m must have kind, number and ranges.
+func Create(fsys vfs.FS, path string, m Meta, t *topic.Table, o WriterOptions) (*Writer, error) {
 	f, err := fsys.Create(path + vfs.TempSuffix)
 	if err != nil {
 		return nil, err
 	}
-	if spillBytes == 0 {
-		spillBytes = defaultSpillBytes
-	}
+	spillBytes := cmp.Or(o.SpillBytes, defaultSpillBytes)
 	newSpill := func(suffix string) spill {
 		return spill{fs: fsys, path: path + suffix + vfs.TempSuffix, limit: spillBytes}
 	}
@@ -74,9 +85,12 @@ func Create(fsys vfs.FS, path string, m Meta, t *topic.Table, spillBytes int) (*
 		spill:         newSpill(".spill"),
 		partitionRows: newSpill(".partitions"),
 		sectionRows:   newSpill(".sections"),
-		byTopic:       make(map[topic.ID]int32),
+		byTopic:       make([]uint32, t.Nodes()),
+		o:             o,
+		reader:        Reader{Op: "rewrite", Cache: NewCache(0)},
+		codec:         blockCodec{format: o.Format},
 	}
-	if err := w.out.write(encodeHeader(&m)); err != nil {
+	if err := w.out.write(encodeHeader(&m, o.Format)); err != nil {
 		w.Abort()
 		return nil, err
 	}
@@ -166,17 +180,26 @@ func (w *Writer) BeginPartition(node topic.ID, s Splitter) error {
 	if n < 1 {
 		return fmt.Errorf("the plan of partition %q has no stores", w.table.Name(node))
 	}
-	w.node, w.split, w.recent = node, s, -1
+	w.node, w.split, w.direct = node, s, n == 1
 	w.stores = slices.Grow(w.stores[:0], n)[:n]
 	for i := range w.stores {
 		w.stores[i].reset()
 	}
-	if len(w.byTopic) > maxReusedTopics {
-		w.byTopic = make(map[topic.ID]int32)
-	}
-	clear(w.byTopic)
 	w.topics = w.topics[:0]
 	w.spill.reset()
+	return nil
+}
+
+// BeginStore announces all records of one store, which follows those that have records already. If
+// it is called for one store of a partition, it must be called for each. Then seqs need to ascend
+// only within a store, and blocks go right to the file.
+func (w *Writer) BeginStore() error {
+	w.direct = true
+	for i := range w.stores {
+		if err := w.endBlock(&w.stores[i]); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -188,6 +211,11 @@ func (w *Writer) Add(rec []byte) error {
 		return err
 	}
 	s := &w.stores[t.store]
+	if seq > s.windowEnd {
+		if err := w.enterWindow(s, seq); err != nil {
+			return err
+		}
+	}
 	if !s.fits(len(rec)) {
 		if err := w.endBlock(s); err != nil {
 			return err
@@ -201,37 +229,33 @@ func (w *Writer) Add(rec []byte) error {
 	return nil
 }
 
-// topic returns the directory entry of a topic. When it sees a topic for the first time, it creates
-// the entry and assigns the topic to a store.
-func (w *Writer) topic(id topic.ID) (*topicWriter, error) {
-	if w.recent >= 0 && w.topics[w.recent].topic == id {
-		return &w.topics[w.recent], nil
+// enterWindow moves a store on to the later window that has a seq.
+func (w *Writer) enterWindow(s *sectionWriter, seq uint64) error {
+	aligned := w.o.Format == Format2 && s.windowBytes >= alignBytes
+	s.windowEnd, s.windowBytes = w.windowEnd(seq), 0
+	if aligned {
+		return w.endBlock(s)
 	}
-	i, ok := w.byTopic[id]
-	if !ok {
-		store := 0
-		if w.split != nil {
-			store = w.split.StoreOf(w.table.Name(id))
-		}
-		if store < 0 || store >= len(w.stores) {
-			return nil, fmt.Errorf("the plan of partition %q puts topic %q into store %d of %d",
-				w.table.Name(w.node), w.table.Name(id), store, len(w.stores))
-		}
-		i = int32(len(w.topics))
-		w.byTopic[id] = i
-		w.topics = append(w.topics, topicWriter{topic: id, store: uint32(store)})
-		w.footer.maxTopic = max(w.footer.maxTopic, id)
-	}
-	w.recent = i
-	return &w.topics[i], nil
+	return nil
 }
 
-// endBlock writes the open block of a store, or spills it if the partition has several stores.
+// windowEnd returns the last seq of the window that has a seq.
+func (w *Writer) windowEnd(seq uint64) uint64 {
+	if i, _ := slices.BinarySearch(w.o.WindowEnds, seq); i < len(w.o.WindowEnds) {
+		return w.o.WindowEnds[i]
+	}
+	return w.meta.LastSeq
+}
+
+// endBlock writes or spills the open block of a store, if there is one.
 func (w *Writer) endBlock(s *sectionWriter) error {
+	if s.count == 0 {
+		return nil
+	}
 	stored := s.endBlock(&w.codec)
 	row := &s.rows[len(s.rows)-1]
 	var err error
-	if len(w.stores) == 1 {
+	if w.direct {
 		row.offset = w.out.off
 		err = w.out.write(stored)
 	} else {
@@ -257,10 +281,10 @@ func (w *Writer) EndPartition() error {
 		if err := w.endBlock(s); err != nil {
 			return err
 		}
-		sec := s.section(uint32(i))
-		if err := w.unspill(s, &sec); err != nil {
+		if err := w.writeWaiting(s); err != nil {
 			return err
 		}
+		sec := s.section(uint32(i))
 		sectionOf[i] = len(part.sections)
 		part.sections = append(part.sections, sec)
 		w.footer.bytes += sec.bytes
@@ -289,24 +313,36 @@ func (w *Writer) addRows(part *Partition) error {
 	return err
 }
 
-// unspill writes the blocks of a section to the file, if they are not there already, and sets the
-// section's place.
-func (w *Writer) unspill(s *sectionWriter, sec *section) error {
-	for i := range s.rows {
-		row := &s.rows[i]
-		if len(w.stores) > 1 {
-			b, err := w.spill.get(row.offset, row.stored)
-			if err != nil {
-				return err
-			}
-			row.offset = w.out.off
-			if err := w.out.write(b); err != nil {
-				return err
-			}
-		}
-		sec.dataSize += uint64(row.stored)
+// writeWaiting writes the blocks of a section that wait in the spill or in other files.
+func (w *Writer) writeWaiting(s *sectionWriter) error {
+	if w.direct {
+		return nil
 	}
-	sec.data = s.rows[0].offset
+	next := 0
+	for _, c := range s.copies {
+		if err := w.unspill(s.rows[next:c.from]); err != nil {
+			return err
+		}
+		if err := w.copyBlocks(c.file, s.rows[c.from:c.to]); err != nil {
+			return err
+		}
+		next = c.to
+	}
+	return w.unspill(s.rows[next:])
+}
+
+// unspill writes blocks of the spill and sets their new offsets.
+func (w *Writer) unspill(rows []blockRow) error {
+	for i := range rows {
+		b, err := w.spill.get(rows[i].offset, rows[i].stored)
+		if err != nil {
+			return err
+		}
+		rows[i].offset = w.out.off
+		if err := w.out.write(b); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -323,11 +359,15 @@ func (w *Writer) writeTables(part *Partition) error {
 }
 
 func (w *Writer) writeDirectory(part *Partition, sectionOf []int) error {
-	slices.SortFunc(w.topics, func(a, b topicWriter) int { return cmp.Compare(a.topic, b.topic) })
+	w.ids = w.ids[:0]
+	for i := range w.topics {
+		w.ids = append(w.ids, w.topics[i].topic)
+	}
+	slices.Sort(w.ids)
 	part.directory = w.out.off
 	var table []byte
-	for rest := w.topics; len(rest) > 0; {
-		page, row := appendPage(w.scratch[:0], rest, part, sectionOf)
+	for rest := w.ids; len(rest) > 0; {
+		page, row := w.appendPage(w.scratch[:0], rest, part, sectionOf)
 		w.scratch = page
 		row.offset = w.out.off
 		rest = rest[row.entries:]

@@ -1,0 +1,153 @@
+package histfile
+
+import (
+	"cmp"
+	"slices"
+)
+
+// copyBytes is how many stored bytes a Writer reads at a time when it copies blocks.
+const copyBytes = 256 << 10
+
+// Copy adds those sections of p, the open partition in file f, whose blocks it can take as they
+// are. The bytes are the same as if their records were added. It returns the rest of p for
+// Merge.AddPartition, and the caller must add these records next. f must hold whole windows and
+// stay open until EndPartition, which may return a CorruptError of f.
+func (w *Writer) Copy(f *File, p *Partition) (rest *Partition, err error) {
+	unsplit := len(w.stores) > 1 && len(p.sections) == 1 && p.sections[0].store == 0
+	if w.o.Format != Format2 || f.foot.format != Format2 || unsplit {
+		return p, nil
+	}
+	rows, err := w.copyable(f, p)
+	if err != nil || rows == nil {
+		return p, err
+	}
+	err = w.reader.eachEntry(f, p, func(e entry) {
+		if store := p.sections[e.section].store; rows[store] != nil {
+			w.topics[w.byTopic[e.topic]].addEntry(&e, uint32(len(w.stores[store].rows)))
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	rest = &Partition{node: p.node}
+	for _, sec := range p.sections {
+		if rows[sec.store] == nil {
+			rest.sections = append(rest.sections, sec)
+		} else if err := w.addBlocks(&w.stores[sec.store], f, rows[sec.store]); err != nil {
+			return nil, err
+		}
+	}
+	return rest, nil
+}
+
+// copyable returns, by store, the block tables of the sections that can be copied: they begin and
+// end where blocks of the store would, and hold all of its records in f and no others. Unless the
+// result is nil, the Writer then has all topics of p.
+func (w *Writer) copyable(f *File, p *Partition) (rows map[uint32][]blockRow, err error) {
+	for i := range p.sections {
+		table, err := w.alignedBlocks(f, &p.sections[i])
+		if err != nil {
+			return nil, err
+		}
+		if table != nil {
+			if rows == nil {
+				rows = make(map[uint32][]blockRow)
+			}
+			rows[p.sections[i].store] = table
+		}
+	}
+	if rows == nil {
+		return nil, nil
+	}
+	var failed error
+	err = w.reader.eachEntry(f, p, func(e entry) {
+		if store, err := w.StoreOf(e.topic); err != nil {
+			failed = err
+		} else if was := p.sections[e.section].store; was != store {
+			delete(rows, was)
+			delete(rows, store)
+		}
+	})
+	return rows, cmp.Or(err, failed)
+}
+
+// alignedBlocks returns the block table of a section if the store with its number has no open
+// block, and would certainly have none after the section. Otherwise it returns nil.
+func (w *Writer) alignedBlocks(f *File, sec *section) (rows []blockRow, err error) {
+	if int(sec.store) >= len(w.stores) || sec.bytes < alignBytes {
+		return nil, nil
+	}
+	s := &w.stores[sec.store]
+	if err := w.enterWindow(s, f.Meta.FirstSeq); err != nil || s.count > 0 {
+		return nil, err
+	}
+	prefetchRange(f.handle, sec.table, sec.table+tableSize(sec.blocks))
+	for page := range tablePages(sec.blocks) {
+		more, err := w.reader.readTablePage(f, sec, page)
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, more...)
+	}
+	last, bytes := w.windowEnd(sec.last), uint32(0)
+	for i := len(rows) - 1; i >= 0 && w.windowEnd(rows[i].first) == last; i-- {
+		if bytes += rows[i].raw; bytes >= alignBytes {
+			return rows, nil
+		}
+	}
+	return nil, nil
+}
+
+// addBlocks adds blocks of f to a store. If they have to wait for their turn, they wait in f.
+func (w *Writer) addBlocks(s *sectionWriter, f *File, rows []blockRow) error {
+	first := len(s.rows)
+	s.rows = append(s.rows, rows...)
+	for i := range rows {
+		s.messages += uint64(rows[i].count)
+		s.bytes += uint64(rows[i].raw)
+	}
+	if w.direct {
+		return w.copyBlocks(f, s.rows[first:])
+	}
+	s.copies = append(s.copies, blockRange{f, first, len(s.rows)})
+	return nil
+}
+
+// copyBlocks checks adjacent blocks of f, writes them, and sets their new offsets.
+func (w *Writer) copyBlocks(f *File, rows []blockRow) error {
+	last := rows[len(rows)-1]
+	for ahead := rows[0].offset; len(rows) > 0; {
+		n, size := 0, 0
+		for ; n < len(rows) && size < copyBytes; n++ {
+			size += int(rows[n].stored)
+		}
+		to := min(rows[0].offset+maxAhead, last.offset+uint64(last.stored))
+		prefetchRange(f.handle, ahead, to)
+		w.scratch = slices.Grow(w.scratch[:0], size)[:size]
+		if err := w.copyThrough(w.scratch, f, rows[:n]); err != nil {
+			return err
+		}
+		ahead, rows = to, rows[n:]
+	}
+	return nil
+}
+
+// copyThrough is copyBlocks for blocks that have the size of buf together.
+func (w *Writer) copyThrough(buf []byte, f *File, rows []blockRow) error {
+	if err := f.read(w.reader.Op, f.handle, buf, int64(rows[0].offset)); err != nil {
+		return err
+	}
+	at, raw := uint64(0), 0
+	for i := range rows {
+		row := &rows[i]
+		if checksum(buf[at:][:row.stored]) != row.crc {
+			return f.corrupt(w.reader.Op, int64(row.offset), wrongBlockSum, nil)
+		}
+		row.offset = w.out.off + at
+		at, raw = at+uint64(row.stored), raw+int(row.raw)
+	}
+	if err := w.out.write(buf); err != nil {
+		return err
+	}
+	return w.o.Copied(raw)
+}
