@@ -42,6 +42,39 @@ func (s *Store) Volumes(firstWindow, lastWindow uint64, partitions []topic.ID,
 	return nil
 }
 
+// TopicBytes is like Volumes, but returns only the bytes of each topic, by id. It is much faster
+// for many topics.
+func (s *Store) TopicBytes(first, last uint64, partitions []topic.ID) ([]uint64, error) {
+	files, err := s.openWindows(first, last)
+	if err != nil {
+		return nil, fmt.Errorf("subtree: bytes of windows %d to %d: %w", first, last, err)
+	}
+	defer s.releaseAll(files)
+	r, sums := histfile.Reader{Op: "read", Cache: s.cache}, make([]uint64, s.table.Nodes())
+	for _, node := range partitions {
+		err := s.eachTopic(&r, files, node, func(id topic.ID, _, n uint64) { sums[id] += n })
+		if err != nil {
+			return nil, err
+		}
+	}
+	return sums, nil
+}
+
+// eachTopic calls fn with the entries of a partition's directory in each file.
+func (s *Store) eachTopic(r *histfile.Reader, files []*file, node topic.ID,
+	fn func(id topic.ID, messages, bytes uint64)) error {
+	for _, f := range files {
+		p, err := r.Partition(f.File, node)
+		if p != nil {
+			err = r.EachTopic(f.File, p, fn)
+		}
+		if err != nil {
+			return s.noteDamage(f, err)
+		}
+	}
+	return nil
+}
+
 // openWindows acquires the files that hold a range of windows and nothing else.
 func (s *Store) openWindows(first, last uint64) ([]*file, error) {
 	files, err := s.filesOf(first, last)
@@ -63,22 +96,13 @@ func (s *Store) partitionVolumes(
 	r *histfile.Reader, files []*file, node topic.ID,
 ) ([]TopicVolume, error) {
 	var list []TopicVolume
-	for _, f := range files {
-		p, err := r.Partition(f.File, node)
-		if err != nil {
-			return nil, s.noteDamage(f, err)
-		}
-		if p == nil {
-			continue
-		}
-		err = r.EachTopic(f.File, p, func(id topic.ID, messages, bytes uint64) {
-			list = append(list, TopicVolume{id, messages, bytes})
-		})
-		if err != nil {
-			return nil, s.noteDamage(f, err)
-		}
+	err := s.eachTopic(r, files, node, func(id topic.ID, messages, bytes uint64) {
+		list = append(list, TopicVolume{id, messages, bytes})
+	})
+	if err != nil {
+		return nil, err
 	}
-	slices.SortStableFunc(list, func(a, b TopicVolume) int { return cmp.Compare(a.Topic, b.Topic) })
+	slices.SortFunc(list, func(a, b TopicVolume) int { return cmp.Compare(a.Topic, b.Topic) })
 	sums := list[:0]
 	for _, v := range list {
 		if n := len(sums); n > 0 && sums[n-1].Topic == v.Topic {

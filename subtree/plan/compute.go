@@ -62,13 +62,24 @@ type Result struct {
 // while Compute runs; it sees the volume of each topic at some moment. It takes well under a second
 // for a million topics and about 60 bytes for each node.
 func Compute(t *topic.Table, previous []*Plan, o Options) (*Result, error) {
+	return compute(newForest(t), previous, o)
+}
+
+// ComputeFor is Compute for other volumes than those of the table: bytes has them by topic id. It
+// leaves out the topics without bytes, and the partitions that have no others.
+func ComputeFor(t *topic.Table, bytes []uint64, previous []*Plan, o Options) (*Result, error) {
+	return compute(forestOf(t, len(bytes), func(id topic.ID) (uint64, bool) {
+		return bytes[id], bytes[id] > 0
+	}), previous, o)
+}
+
+func compute(f *forest, previous []*Plan, o Options) (*Result, error) {
 	o.Budget = cmp.Or(o.Budget, DefaultBudget)
 	o.MaxStores = cmp.Or(o.MaxStores, DefaultMaxStores)
 	if o.Budget < 1 || o.Budget > MaxStores || o.MaxStores < 1 || o.MaxStores > MaxStores {
 		return nil, fmt.Errorf("plan: budget %d or store limit %d is not between 1 and %d",
 			o.Budget, o.MaxStores, MaxStores)
 	}
-	f := newForest(t)
 	old, err := f.previous(previous)
 	if err != nil {
 		return nil, err
@@ -82,7 +93,7 @@ func Compute(t *topic.Table, previous []*Plan, o Options) (*Result, error) {
 	return c.result()
 }
 
-// previous returns the previous plans by partition number.
+// previous returns the previous plans by index in roots.
 func (f *forest) previous(plans []*Plan) (map[int]*Plan, error) {
 	old := make(map[int]*Plan, len(plans))
 	for _, p := range plans {
@@ -90,8 +101,10 @@ func (f *forest) previous(plans []*Plan) (map[int]*Plan, error) {
 		if !ok {
 			continue
 		}
-		part := int(f.names.Partition(node))
-		if part >= len(f.roots) || f.name(f.roots[part]) != p.partition {
+		part, ok := slices.BinarySearchFunc(f.roots, node, func(root uint32, id topic.ID) int {
+			return cmp.Compare(f.names.Partition(topic.ID(root)), f.names.Partition(id))
+		})
+		if !ok || f.name(f.roots[part]) != p.partition {
 			continue
 		}
 		if old[part] != nil {
@@ -107,7 +120,7 @@ func (f *forest) previous(plans []*Plan) (map[int]*Plan, error) {
 type computation struct {
 	f      *forest
 	o      Options
-	old    map[int]*Plan // previous plans by partition number
+	old    map[int]*Plan // previous plans by index in forest.roots
 	greedy greedy
 
 	budgets    []int  // most stores of each partition

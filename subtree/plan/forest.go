@@ -25,7 +25,7 @@ type forest struct {
 	childNodes []child
 	sorted     []bool
 
-	roots []uint32 // by partition number
+	roots []uint32 // of the partitions that have topics, in order of their numbers
 
 	// hashes holds hashSegment of each node's last segment, or 0 if it was not needed yet. Names
 	// are scattered in memory, so each is read only once.
@@ -45,36 +45,43 @@ const costBits = 52
 // newForest copies the table in four passes over its nodes. If the table changes at the same time,
 // each topic is copied as it is at some moment.
 func newForest(t *topic.Table) *forest {
-	parts := t.Partitions()
-	nodes := t.Nodes()
+	return forestOf(t, t.Nodes(), func(id topic.ID) (uint64, bool) {
+		_, bytes, _ := t.Stats(id)
+		return bytes, t.IsTopic(id)
+	})
+}
+
+// bytesFunc returns the bytes of a node's own topic, and whether it has one.
+type bytesFunc func(topic.ID) (bytes uint64, ok bool)
+
+// forestOf returns the forest of the first nodes of a table.
+func forestOf(t *topic.Table, nodes int, bytesOf bytesFunc) *forest {
 	f := &forest{
 		names:  t,
 		weight: make([]uint64, nodes),
 		topics: make([]uint32, nodes),
 		first:  make([]uint32, nodes+1),
 		sorted: make([]bool, nodes),
-		roots:  make([]uint32, 0, parts),
 	}
-	for p := range parts {
-		if node := t.PartitionNode(topic.PartitionID(p)); int(node) < nodes {
-			f.roots = append(f.roots, uint32(node))
-		}
-	}
-	parents := f.load()
+	parents := f.load(bytesOf)
 	f.scale()
 	f.sum(parents)
 	f.link(parents)
+	for p := range topic.PartitionID(t.Partitions()) {
+		if node := t.PartitionNode(p); int(node) < nodes && f.topics[node] > 0 {
+			f.roots = append(f.roots, uint32(node))
+		}
+	}
 	return f
 }
 
 // load reads the volume of each topic. It returns the parent of each node, or 0 for the root of a
 // partition and the nodes above it.
-func (f *forest) load() (parents []uint32) {
+func (f *forest) load(bytesOf bytesFunc) (parents []uint32) {
 	parents = make([]uint32, len(f.weight))
 	for id := range parents {
 		node := topic.ID(id)
-		if f.names.IsTopic(node) {
-			_, bytes, _ := f.names.Stats(node)
+		if bytes, ok := bytesOf(node); ok {
 			f.weight[id], f.topics[id] = bytes, 1
 		}
 		if f.names.Depth(node) > 2 {
@@ -101,10 +108,12 @@ func (f *forest) scale() {
 }
 
 // sum adds the volumes of children to those of their parents. A child always has a greater id than
-// its parent.
+// its parent. Nodes without topics lose their parent.
 func (f *forest) sum(parents []uint32) {
 	for id := len(parents) - 1; id > 0; id-- {
-		if up := parents[id]; up != 0 {
+		if up := parents[id]; f.topics[id] == 0 {
+			parents[id] = 0
+		} else if up != 0 {
 			f.weight[up] += f.weight[id]
 			f.topics[up] += f.topics[id]
 		}

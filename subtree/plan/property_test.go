@@ -168,6 +168,25 @@ func TestPlansDoNotDependOnInputOrder(t *testing.T) {
 	})
 }
 
+// TestComputeFor compares the plans for some topics of a table with those of a table of their own.
+func TestComputeFor(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		some := slices.DeleteFunc(drawVolumes(t), func(v Volume) bool { return v.Bytes == 0 })
+		all, o := mustTable(t, slices.Concat(some, drawVolumes(t))), drawOptions(t)
+		volumes := make([]uint64, all.Nodes())
+		for _, v := range some {
+			id, _ := all.Lookup(v.Topic)
+			volumes[id] += v.Bytes
+		}
+		previous := mustCompute(t, all, nil, o).Plans
+		want := mustCompute(t, mustTable(t, some), previous, o)
+		got, err := ComputeFor(all, volumes, previous, o)
+		if err != nil || !bytes.Equal(encoded(got.Plans), encoded(want.Plans)) {
+			t.Fatalf("got %+v, %v, want %+v", got, err, want)
+		}
+	})
+}
+
 func TestUnchangedPlansAreKept(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		table, o := mustTable(t, drawVolumes(t)), drawOptions(t)
