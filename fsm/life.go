@@ -16,9 +16,11 @@ import (
 //
 //	1  the first version
 //	2  entries of record.KindVersion; states hold the cluster version and the stream's branches
+//	3  windows are split by the newest plans and aligned (see Layout); plans may be aligned
 const (
-	FirstVersion  = 1
-	NewestVersion = 2 // the highest version that this program supports
+	FirstVersion   = 1
+	alignedVersion = 3
+	NewestVersion  = 3 // the highest version that this program supports
 )
 
 // life holds the cluster version and the origin of the stream.
@@ -56,6 +58,9 @@ func checkVersion(v uint64) error {
 
 // ClusterVersion returns the current cluster version. It is safe for concurrent use.
 func (m *Machine) ClusterVersion() uint64 { return m.life.visible.Load() }
+
+// Aligns reports whether the cluster version allows aligned files. It is safe for concurrent use.
+func (m *Machine) Aligns() bool { return m.ClusterVersion() >= alignedVersion }
 
 // Branches returns the branches of a stream that was restored from a backup. It returns nil for
 // other streams, whose first branch is the cluster's own. The slice is shared and must not be

@@ -138,3 +138,21 @@ func TestClusterVersion(t *testing.T) {
 		t.Errorf("a version that this program does not support: %v", err)
 	}
 }
+
+func TestAlignedPlansNeedVersion3(t *testing.T) {
+	m := newMachineTest(t, 10, 10)
+	m.command(record.KindConfig, 1, ConfigBody(StreamConfig{ProducerLease: 9, WindowCount: 1}))
+	m.publish(1, neverFresh, batchSpec{topics: []string{"a"}})
+	plan := PlanBody(Generation{Number: 1, FirstWindow: 1, LastWindow: 1, Aligned: true})
+	for i, want := range []Code{Invalid, Invalid, OK} {
+		m.command(record.KindVersion, 1, VersionBody(uint64(i+1)))
+		if r := m.command(record.KindPlan, 1, plan); r.Code != want {
+			t.Fatalf("version %d: %v, want %v", i+1, r.Code, want)
+		}
+	}
+	restored := newMachineTest(t, 1, 1).m
+	err := restored.Restore(strings.NewReader(string(stateBytes(t, m.m.Capture()))))
+	if err != nil || !restored.Generations()[0].Aligned {
+		t.Errorf("restored %+v, %v", restored.Generations(), err)
+	}
+}

@@ -39,6 +39,8 @@ type Options struct {
 	Sealed   func(Window)
 	Planned  func(Generation)
 	Retained func(through Window)
+	// Apply calls Sealing before a sealed window becomes visible. It must not block and may be nil.
+	Sealing func(Layout)
 	// CheckPlan returns an error if a plan cannot be decoded or belongs to another partition. It
 	// must be deterministic. If it is nil, every plan is accepted.
 	CheckPlan func(partition string, plan []byte) error
@@ -87,7 +89,7 @@ func New(o Options) *Machine {
 	m.producers.init(o.MaxProducers)
 	m.volumes.init()
 	m.stored.Reset()
-	m.windows.init(o.Sealed, o.Retained)
+	m.windows.init(o.Sealing, o.Sealed, o.Retained)
 	m.generations.init(o.Planned, o.CheckPlan)
 	m.life.setVersion(FirstVersion)
 	m.config.Store(&StreamConfig{

@@ -17,6 +17,9 @@ type Generation struct {
 	Number                  uint64 // from 1; each applied plan creates the next generation
 	FirstWindow, LastWindow uint64
 	FirstSeq, LastSeq       uint64
+	// Aligned selects the file format whose blocks end with windows, so that they can be copied.
+	// It needs Machine.Aligns.
+	Aligned bool
 	// Plans holds the plans of the partitions that have more than one store, in ascending order of
 	// partition node. It is shared and must not be changed.
 	Plans []PartitionPlan
@@ -33,7 +36,7 @@ type PartitionPlan struct {
 //
 //	 0 u64 number of the new generation, which must be the next one
 //	 8 u64 first window   16 u64 last window
-//	24 u32 partitions     28 u32 0
+//	24 u32 partitions     28 u32 1 if aligned, else 0
 //	32 {u32 partition node, u32 bytes of the plan, the plan}..., in ascending order of node
 //
 // Partitions that are not listed have one store. MaxPlanBody is the largest size in bytes. If a
@@ -41,6 +44,7 @@ type PartitionPlan struct {
 const (
 	planHeaderSize = 32
 	MaxPlanBody    = 8 << 20
+	alignedBit     = 1 << 32 // of bytes 24 to 32
 )
 
 // PlanBody returns the body of a record.KindPlan entry. It does not hold FirstSeq and LastSeq.
@@ -49,7 +53,11 @@ func PlanBody(g Generation) []byte {
 	b := le.AppendUint64(nil, g.Number)
 	b = le.AppendUint64(b, g.FirstWindow)
 	b = le.AppendUint64(b, g.LastWindow)
-	b = le.AppendUint64(b, uint64(len(g.Plans)))
+	count := uint64(len(g.Plans))
+	if g.Aligned {
+		count |= alignedBit
+	}
+	b = le.AppendUint64(b, count)
 	for _, p := range g.Plans {
 		b = le.AppendUint32(b, uint32(p.Partition))
 		b = le.AppendUint32(b, uint32(len(p.Plan)))
@@ -68,6 +76,7 @@ func decodePlan(body []byte) (g Generation, err error) {
 	g.Number, g.FirstWindow, g.LastWindow = le.Uint64(body), le.Uint64(body[8:]),
 		le.Uint64(body[16:])
 	count, rest := le.Uint64(body[24:]), body[planHeaderSize:]
+	g.Aligned, count = count&alignedBit != 0, count&^alignedBit
 	if count > uint64(len(rest))/8 {
 		return g, fmt.Errorf("plan of %d partitions in %d bytes: %w", count, len(body),
 			record.ErrCorrupt)
@@ -130,7 +139,7 @@ func (m *Machine) applyPlan(index uint64, body []byte, dst []Result) ([]Result, 
 	switch {
 	case g.Number != s.lastNumber+1:
 		r.Code = OutOfOrder
-	case !ok || !m.plansValid(g.Plans):
+	case !ok || !m.plansValid(g):
 		r.Code = Invalid
 	default:
 		first, _ := windowByNumber(m.windows.sealed, g.FirstWindow)
@@ -181,10 +190,13 @@ func (s *generations) publish() {
 }
 
 // plansValid reports whether each plan is for a different partition of this table, in ascending
-// order, and can be decoded.
-func (m *Machine) plansValid(plans []PartitionPlan) bool {
-	for i, p := range plans {
-		if i > 0 && plans[i-1].Partition >= p.Partition || int(p.Partition) >= m.table.Nodes() {
+// order, and can be decoded, and whether the cluster version allows the generation.
+func (m *Machine) plansValid(g Generation) bool {
+	if g.Aligned && !m.Aligns() {
+		return false
+	}
+	for i, p := range g.Plans {
+		if i > 0 && g.Plans[i-1].Partition >= p.Partition || int(p.Partition) >= m.table.Nodes() {
 			return false
 		}
 		at := m.table.Partition(p.Partition)

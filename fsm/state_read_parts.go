@@ -159,7 +159,7 @@ func (m *Machine) readPlans(s sectionReader) error {
 		first, ok := windowByNumber(m.windows.sealed, plan.FirstWindow)
 		last, ok2 := windowByNumber(m.windows.sealed, plan.LastWindow)
 		if !ok || !ok2 || plan.FirstWindow != next || last.Number < first.Number ||
-			plan.Number > g.lastNumber || !m.plansValid(plan.Plans) {
+			plan.Number > g.lastNumber || !m.plansValid(plan) {
 			return s.corrupt("invalid generation %d of windows %d to %d", plan.Number,
 				plan.FirstWindow, plan.LastWindow)
 		}

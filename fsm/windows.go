@@ -23,6 +23,14 @@ type Window struct {
 	FirstTime, LastTime int64  // of the first and last message, unix nanoseconds
 }
 
+// Layout says how the file of a window is written. It follows from the state at the entry that
+// seals the window, and is not kept.
+type Layout struct {
+	Window  uint64
+	Aligned bool            // see Generation.Aligned
+	Plans   []PartitionPlan // of the generation with the newest windows, if Aligned; shared
+}
+
 // windows divides the stream into windows. Only the log decides where: by the bytes, count and time
 // of entries. All fields before visible are part of the state.
 //
@@ -38,15 +46,16 @@ type windows struct {
 
 	// visible is a copy of the slice sealed for other goroutines. Both share one array, whose
 	// elements never change.
-	visible  atomic.Pointer[[]Window]
-	onSeal   func(Window)
-	onRetain func(through Window)
+	visible   atomic.Pointer[[]Window]
+	onSealing func(Layout)
+	onSeal    func(Window)
+	onRetain  func(through Window)
 }
 
-func (w *windows) init(onSeal, onRetain func(Window)) {
+func (w *windows) init(onSealing func(Layout), onSeal, onRetain func(Window)) {
 	w.sum.Reset()
 	w.visible.Store(&[]Window{})
-	w.onSeal, w.onRetain = onSeal, onRetain
+	w.onSealing, w.onSeal, w.onRetain = onSealing, onSeal, onRetain
 }
 
 // grow adds the messages first to last of an entry to the open window. bytes is the size of their
@@ -70,8 +79,11 @@ func (w *windows) due(c *StreamConfig, now int64) bool {
 }
 
 // seal ends the open window and publishes it.
-func (w *windows) seal() {
-	w.open.Number = w.newest() + 1
+func (w *windows) seal(l Layout) {
+	if w.onSealing != nil {
+		w.onSealing(l)
+	}
+	w.open.Number = l.Window
 	sealed := w.open
 	w.sealed = append(w.sealed, sealed)
 	var buf [windowSize]byte
@@ -152,6 +164,15 @@ func firstSeq(sealed []Window) uint64 {
 // messages. New limits also apply to the open window.
 func (m *Machine) sealIfDue() {
 	if m.windows.due(m.config.Load(), m.now) {
-		m.windows.seal()
+		m.windows.seal(m.layout())
 	}
+}
+
+// layout returns the layout that the open window gets if it is sealed now.
+func (m *Machine) layout() Layout {
+	l := Layout{Window: m.windows.newest() + 1, Aligned: m.Aligns()}
+	if gs := m.generations.list; l.Aligned && len(gs) > 0 {
+		l.Plans = gs[len(gs)-1].Plans
+	}
+	return l
 }

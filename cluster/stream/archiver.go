@@ -27,6 +27,7 @@ type archiver struct {
 	// oldFiles are the files that the folder had when it was opened. After a restart, the log seals
 	// the same windows again.
 	oldFiles []subtree.Meta
+	layouts  layouts
 	// oldest is the number of the oldest retained window at the last look, 0 before the first look.
 	// Owned by the run goroutine.
 	oldest uint64
@@ -200,12 +201,20 @@ func (a *archiver) dropped(w fsm.Window) bool {
 
 // seal reads the window from the tip in one pass, and writes it to the folder.
 func (a *archiver) seal(w fsm.Window) error {
+	layout, known := a.layouts.advance(w.Number)
+	plans, err := splitters(layout.Plans, a.h.table)
+	if err != nil {
+		return err
+	}
 	c := a.h.tip.NewCursor(topic.NewMatcher(a.h.table, allTopics), w.FirstSeq)
 	defer c.Close()
 	var v tipstore.View
 	defer v.Release()
 	used := 0 // parts of v that next has returned
 	next := func() ([]byte, error) {
+		if !known { // only another node has the same bytes
+			return nil, &tipstore.GoneError{Wanted: w.FirstSeq, Oldest: w.LastSeq + 1}
+		}
 		for used == len(v.Parts) {
 			if err := c.Read(&v, tipstore.Limit{UpTo: w.LastSeq}); err != nil {
 				return nil, err
@@ -218,6 +227,7 @@ func (a *archiver) seal(w fsm.Window) error {
 		used++
 		return v.Parts[used-1], nil
 	}
-	sw := subtree.Window{Number: w.Number, FirstSeq: w.FirstSeq, LastSeq: w.LastSeq}
+	sw := subtree.Window{Number: w.Number, FirstSeq: w.FirstSeq, LastSeq: w.LastSeq,
+		Format: formatOf(layout.Aligned), Plans: plans}
 	return a.h.store.Seal(sw, next)
 }

@@ -43,12 +43,13 @@ func (s *Stream) NextPlan(o plan.Options,
 	}
 	var previous *fsm.Generation
 	for i := range gs {
-		if gs[i].FirstWindow < w.first {
+		if gs[i].FirstWindow <= w.last {
 			previous = &gs[i]
 		}
 	}
 	p := planner{store: s.history.store, table: s.table, opts: o}
-	g = fsm.Generation{Number: s.machine.NextGeneration(), FirstWindow: w.first, LastWindow: w.last}
+	g = fsm.Generation{Number: s.machine.NextGeneration(), FirstWindow: w.first, LastWindow: w.last,
+		Aligned: s.machine.Aligns()}
 	g.Plans, err = p.plan(w, previous)
 	return g, true, err
 }
@@ -140,16 +141,13 @@ type planner struct {
 	opts  plan.Options
 }
 
-// plan computes how each partition is split in a range of windows. previous is the generation
-// before it, or nil. Its stores continue where possible.
+// plan computes how each partition is split in a range of windows. previous is the last
+// generation in or before it, or nil. Its plans stay unless new ones are clearly better, so that
+// blocks can be copied.
 func (p *planner) plan(w windowRange, previous *fsm.Generation) ([]fsm.PartitionPlan, error) {
-	volumes, bytes, err := p.volumes(w)
+	volumes, err := p.store.TopicBytes(w.first, w.last, p.divisible())
 	if err != nil {
 		return nil, fmt.Errorf("cluster: plan windows %d to %d: %w", w.first, w.last, err)
-	}
-	table, err := plan.TableOf(volumes)
-	if err != nil {
-		return nil, err
 	}
 	var old []*plan.Plan
 	if previous != nil {
@@ -161,11 +159,11 @@ func (p *planner) plan(w windowRange, previous *fsm.Generation) ([]fsm.Partition
 			old = append(old, pl)
 		}
 	}
-	r, err := plan.Compute(table, old, p.opts)
+	r, err := plan.ComputeFor(p.table, volumes, old, p.opts)
 	if err != nil {
 		return nil, err
 	}
-	return p.encode(r.Plans, bytes), nil
+	return p.encode(r.Plans, volumes), nil
 }
 
 // divisible returns the nodes of the partitions with more than one topic. Each of the others would
@@ -179,36 +177,23 @@ func (p *planner) divisible() (nodes []topic.ID) {
 	return nodes
 }
 
-// volumes returns the volume of each topic of the divisible partitions, and the bytes of each such
-// partition by its node in the topic table.
-func (p *planner) volumes(
-	w windowRange) (list []plan.Volume, bytes map[topic.ID]uint64, err error) {
-	bytes = make(map[topic.ID]uint64)
-	err = p.store.Volumes(w.first, w.last, p.divisible(),
-		func(partition topic.ID, topics []subtree.TopicVolume) error {
-			for _, v := range topics {
-				bytes[partition] += v.Bytes
-				list = append(list, plan.Volume{
-					Topic:    p.table.Name(v.Topic),
-					Messages: v.Messages,
-					Bytes:    v.Bytes,
-				})
-			}
-			return nil
-		})
-	return list, bytes, err
-}
-
 // encode encodes the plans with more than one store, in the order of the partitions' nodes. If they
 // do not all fit into an entry, the partitions with the fewest bytes stay unsplit.
-func (p *planner) encode(plans []*plan.Plan, bytes map[topic.ID]uint64) (out []fsm.PartitionPlan) {
+func (p *planner) encode(plans []*plan.Plan, volumes []uint64) (out []fsm.PartitionPlan) {
+	bytes := make([]uint64, p.table.Partitions())
+	for id, n := range volumes {
+		if n > 0 {
+			bytes[p.table.Partition(topic.ID(id))] += n
+		}
+	}
 	for _, pl := range plans {
 		if id, ok := p.table.Lookup(pl.Partition()); ok && pl.Len() > 1 {
 			out = append(out, fsm.PartitionPlan{Partition: id, Plan: pl.Append(nil)})
 		}
 	}
 	slices.SortStableFunc(out, func(a, b fsm.PartitionPlan) int {
-		return cmp.Compare(bytes[b.Partition], bytes[a.Partition])
+		return cmp.Compare(bytes[p.table.Partition(b.Partition)],
+			bytes[p.table.Partition(a.Partition)])
 	})
 	const headers = 64 // bytes of the body's header, and more than the header of one plan
 	room := fsm.MaxPlanBody - headers

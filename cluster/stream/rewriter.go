@@ -96,14 +96,18 @@ func (r *rewriter) inForce(g fsm.Generation) bool {
 
 // write writes the files of one generation.
 func (r *rewriter) write(ctx context.Context, g fsm.Generation) error {
-	sg := subtree.Generation{Number: g.Number, FirstWindow: g.FirstWindow, LastWindow: g.LastWindow}
-	for _, p := range g.Plans {
-		pl, err := decodePlan(p, r.h.table)
-		if err != nil {
-			return fmt.Errorf("generation %d: %w", g.Number, err)
+	plans, err := splitters(g.Plans, r.h.table)
+	if err != nil {
+		return fmt.Errorf("generation %d: %w", g.Number, err)
+	}
+	sg := subtree.Generation{Number: g.Number, FirstWindow: g.FirstWindow, LastWindow: g.LastWindow,
+		Plans: plans, Format: formatOf(g.Aligned)}
+	for n := g.FirstWindow; n <= g.LastWindow; n++ {
+		w, ok := r.h.machine.Window(n)
+		if !ok {
+			return errSuperseded // retention has dropped it
 		}
-		sg.Plans = append(sg.Plans,
-			subtree.PartitionPlan{Partition: p.Partition, Plan: splitter{pl}})
+		sg.WindowEnds = append(sg.WindowEnds, w.LastSeq)
 	}
 	return r.h.store.Rewrite(ctx, sg, &limiter{r, g})
 }

@@ -88,6 +88,7 @@ func Open(o Options) (*Stream, error) {
 			return nil, errors.Join(err, tip.Close())
 		}
 		mo.Planned, mo.Retained = s.history.planned, s.history.retained
+		mo.Sealing = s.history.archiver.layouts.add
 	}
 	s.machine = fsm.New(mo)
 	if s.history != nil {

@@ -97,8 +97,13 @@ func newHistoryWorld(t *testing.T, r *rapid.T, windows ...uint64) *historyWorld 
 // doSteps does random steps: own, and those that all tests with history share.
 func (w *historyWorld) doSteps(own ...step) {
 	shared := []step{{36, always(w.write)}, {8, w.openOne(10)}, {4, always(w.planAny)},
-		{24, w.readAny}}
+		{24, w.readAny}, {2, always(w.upgrade)}}
 	w.readerWorld.doSteps(200, append(shared, own...)...)
+}
+
+// upgrade raises the cluster version.
+func (w *historyWorld) upgrade() {
+	w.must(w.Command(w.now, record.KindVersion, fsm.VersionBody(fsm.NewestVersion)))
 }
 
 // withoutFaults calls do while the disk works.
@@ -234,6 +239,7 @@ func (w *readerWorld) planAny() {
 		Number:      m.NextGeneration(),
 		FirstWindow: r.first,
 		LastWindow:  r.last,
+		Aligned:     m.Aligns(),
 		Plans:       plans,
 	})))
 }
