@@ -1,9 +1,6 @@
 package histfile
 
-import (
-	"cmp"
-	"slices"
-)
+import "slices"
 
 // copyBytes is how many stored bytes a Writer reads at a time when it copies blocks.
 const copyBytes = 256 << 10
@@ -21,17 +18,15 @@ func (w *Writer) Copy(f *File, p *Partition) (rest *Partition, err error) {
 	if err != nil || rows == nil {
 		return p, err
 	}
-	err = w.reader.eachEntry(f, p, func(e entry) {
-		if store := p.sections[e.section].store; rows[store] != nil {
-			w.topics[w.byTopic[e.topic]].addEntry(&e, uint32(len(w.stores[store].rows)))
+	for i := range w.entries {
+		e := &w.entries[i]
+		if t := &w.topics[w.byTopic[e.topic]]; rows[t.store] != nil {
+			t.addEntry(e, uint32(len(w.stores[t.store].rows)))
 		}
-	})
-	if err != nil {
-		return nil, err
 	}
 	rest = &Partition{node: p.node}
 	for _, sec := range p.sections {
-		if rows[sec.store] == nil {
+		if int(sec.store) >= len(rows) || rows[sec.store] == nil {
 			rest.sections = append(rest.sections, sec)
 		} else if err := w.addBlocks(&w.stores[sec.store], f, rows[sec.store]); err != nil {
 			return nil, err
@@ -41,9 +36,8 @@ func (w *Writer) Copy(f *File, p *Partition) (rest *Partition, err error) {
 }
 
 // copyable returns, by store, the block tables of the sections that can be copied: they begin and
-// end where blocks of the store would, and hold all of its records in f and no others. Unless the
-// result is nil, the Writer then has all topics of p.
-func (w *Writer) copyable(f *File, p *Partition) (rows map[uint32][]blockRow, err error) {
+// end where blocks of the store would, and hold all of its records in f and no others.
+func (w *Writer) copyable(f *File, p *Partition) (rows [][]blockRow, err error) {
 	for i := range p.sections {
 		table, err := w.alignedBlocks(f, &p.sections[i])
 		if err != nil {
@@ -51,7 +45,7 @@ func (w *Writer) copyable(f *File, p *Partition) (rows map[uint32][]blockRow, er
 		}
 		if table != nil {
 			if rows == nil {
-				rows = make(map[uint32][]blockRow)
+				rows = make([][]blockRow, len(w.stores))
 			}
 			rows[p.sections[i].store] = table
 		}
@@ -59,16 +53,30 @@ func (w *Writer) copyable(f *File, p *Partition) (rows map[uint32][]blockRow, er
 	if rows == nil {
 		return nil, nil
 	}
-	var failed error
-	err = w.reader.eachEntry(f, p, func(e entry) {
-		if store, err := w.StoreOf(e.topic); err != nil {
-			failed = err
-		} else if was := p.sections[e.section].store; was != store {
-			delete(rows, was)
-			delete(rows, store)
+	return rows, w.dropChanged(f, p, rows)
+}
+
+// dropChanged removes the stores from rows that gain or lose a topic of p. It reads the directory
+// into entries, and adds its topics to the Writer.
+func (w *Writer) dropChanged(f *File, p *Partition, rows [][]blockRow) error {
+	w.entries = w.entries[:0]
+	err := w.reader.eachEntry(f, p, func(e entry) { w.entries = append(w.entries, e) })
+	if err != nil {
+		return err
+	}
+	for i := range w.entries {
+		t, err := w.topic(w.entries[i].topic)
+		if err != nil {
+			return err
 		}
-	})
-	return rows, cmp.Or(err, failed)
+		if was := p.sections[w.entries[i].section].store; was != t.store {
+			rows[t.store] = nil
+			if int(was) < len(rows) {
+				rows[was] = nil
+			}
+		}
+	}
+	return nil
 }
 
 // alignedBlocks returns the block table of a section if the store with its number has no open

@@ -123,13 +123,12 @@ type entries struct {
 	size    int // of the page
 }
 
-// next returns the next entry. It returns false at the end and after a fault.
-func (e *entries) next() (entry, bool) {
+// next decodes the next entry into x. It returns false at the end and after a fault.
+func (e *entries) next(x *entry) bool {
 	if len(e.rest) == 0 || e.fault != nil {
-		return entry{}, false
+		return false
 	}
 	at := int64(e.size - len(e.rest))
-	var x entry
 	delta, sec := e.varint(), e.varint()
 	x.messages, x.bytes = e.varint(), e.varint()
 	lastDelta, runs := e.varint(), e.varint()
@@ -152,17 +151,21 @@ func (e *entries) next() (entry, bool) {
 		if e.fault.at < 0 {
 			e.fault.at = at
 		}
-		return entry{}, false
+		return false
 	}
 	e.topic, e.started = topic.ID(id), true
 	x.topic, x.section, x.last = e.topic, int(sec), e.part.sections[sec].first+lastDelta
-	return x, true
+	return true
 }
 
 // fail sets the fault. at is negative for the beginning of the entry.
 func (e *entries) fail(at int64, rule string) { e.fault = &fault{at, rule} }
 
 func (e *entries) varint() uint64 {
+	if b := e.rest; len(b) > 1 && b[0] < 0x80 {
+		e.rest = b[1:]
+		return uint64(b[0])
+	}
 	v, n := binary.Uvarint(e.rest)
 	if n <= 0 {
 		if e.fault == nil {

@@ -76,7 +76,8 @@ func (p *indexedPage) from(r restart, part *Partition) entries {
 // each calls fn with all entries.
 func (p *indexedPage) each(part *Partition, fn func(entry)) *fault {
 	es := p.from(p.restarts[0], part)
-	for e, ok := es.next(); ok; e, ok = es.next() {
+	var e entry
+	for es.next(&e) {
 		fn(e)
 	}
 	return es.fault
@@ -92,7 +93,7 @@ func (p *indexedPage) eachOf(part *Partition, ids []topic.ID, fn func(entry)) *f
 			es, ok = p.from(ahead[0], part), false
 		}
 		for !ok || e.topic < id {
-			if e, ok = es.next(); !ok {
+			if ok = es.next(&e); !ok {
 				return es.fault
 			}
 		}

@@ -62,7 +62,8 @@ type Writer struct {
 	// byTopic has the index in topics for each id. It is never cleared: an index counts only if the
 	// entry there has that id.
 	byTopic []uint32
-	ids     []topic.ID
+	ids     []topic.ID // of topics, sorted for the directory
+	entries []entry    // of the directory that Copy has read last
 	scratch []byte
 }
 
