@@ -17,6 +17,8 @@ const (
 
 	// A previous plan is kept while it costs at most 1/keepSlack more than a new one.
 	keepSlack = 4
+	// Its stores must also have 1/keepSmall of Options.MinStoreBytes on average.
+	keepSmall = 4
 	// Before the merge there are piecesPerStore times as many pieces as stores in all partitions
 	// together. More pieces bring the merge nearer to the optimum but take more rules. On a
 	// recorded stream with Options.Even, a factor of 1, 2 or 4 gives an amplification of 360, 327
@@ -228,6 +230,11 @@ func (c *computation) worthKeeping(d *draft) bool {
 		maxStores = c.budgets[d.part]
 	}
 	if d.old.Len() > maxStores {
+		return false
+	}
+	// A plan for a much larger volume may cost less, but its stores are now too small.
+	if n := d.old.Len(); n > len(d.stores) &&
+		c.f.weight[c.f.roots[d.part]]/uint64(n) < c.limit(0).weight/keepSmall {
 		return false
 	}
 	newCost := c.storePrice * uint64(len(d.stores))

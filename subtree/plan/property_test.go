@@ -309,3 +309,23 @@ func TestGrid(t *testing.T) {
 		}
 	})
 }
+
+// TestTinyStoresAreNotKept plans a partition again and again while its volume shrinks.
+func TestTinyStoresAreNotKept(t *testing.T) {
+	var plans []*Plan
+	for _, c := range []struct{ bytes, stores uint64 }{{160, 16}, {80, 16}, {20, 2}} {
+		var volumes []Volume
+		for i := range 1000 {
+			volumes = append(volumes, Volume{fmt.Sprint("a/b/", i), 1, c.bytes})
+		}
+		table, err := TableOf(volumes)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, err := Compute(table, plans, Options{MinStoreBytes: 10_000})
+		if err != nil || r.Stores != int(c.stores) {
+			t.Fatalf("%d bytes a topic: %+v, %v, want %d stores", c.bytes, r, err, c.stores)
+		}
+		plans = r.Plans
+	}
+}
