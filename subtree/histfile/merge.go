@@ -43,7 +43,7 @@ func (m *Merge) Begin(f *File, matcher *topic.Matcher, next uint64) {
 	m.queue.items = slices.Grow(m.queue.items[:0], len(m.sources)+len(m.small.list))
 	m.share = m.fairShare()
 	for i := range m.sources {
-		s := m.sources[i].sec
+		s := &m.sources[i].sec
 		m.queue.items = append(m.queue.items, queued{max(s.first, next), uint32(i)})
 	}
 	m.beginSmall()

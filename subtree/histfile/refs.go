@@ -42,13 +42,13 @@ const denseBytes = 512
 // AddRefs adds the blocks of a partition that hold some messages. Their topics must ascend.
 func (m *Merge) AddRefs(f *File, p *Partition, refs []Ref) error {
 	if len(p.sections) == 1 && p.sections[0].isSmall() {
-		m.small.list = append(m.small.list, p.sections[0].clone())
+		m.small.add(p.sections[0])
 		return nil
 	}
 	if messages, bytes := p.volume(); bytes <= uint64(len(refs))*denseBytes {
 		filter := messages > uint64(len(refs))*3/2 // filtering costs a copy
 		for i := range p.sections {
-			m.sources = append(m.sources, source{sec: p.sections[i].clone(), filter: filter})
+			m.sources = append(m.sources, source{sec: p.sections[i], filter: filter})
 		}
 		return nil
 	}

@@ -6,19 +6,15 @@ import (
 	"github.com/cantus-bus/cantus/internal/topic"
 )
 
-// clone returns a copy for a merge to keep. The original would keep its whole footer page in
-// memory.
-func (s *section) clone() *section { return new(*s) }
-
 // AddPartition adds all records of a partition with seqs from next on.
 func (m *Merge) AddPartition(p *Partition, next uint64) {
 	for i := range p.sections {
 		switch sec := &p.sections[i]; {
 		case sec.last < next:
 		case m.needsNoSource(sec):
-			m.small.list = append(m.small.list, sec.clone())
+			m.small.add(*sec)
 		default:
-			m.sources = append(m.sources, source{sec: sec.clone()})
+			m.sources = append(m.sources, source{sec: *sec})
 		}
 	}
 }
@@ -80,7 +76,7 @@ func (m *Merge) addSelection(s *selection) {
 	for i, blocks := range s.blocks {
 		if blocks != nil {
 			m.sources = append(m.sources,
-				source{sec: s.part.sections[i].clone(), want: blocks, filter: true})
+				source{sec: s.part.sections[i], want: blocks, filter: true})
 		}
 	}
 }

@@ -15,6 +15,9 @@ type smallSections struct {
 	rest   []byte // the end of raw, with all wanted records from the key of loaded on
 }
 
+// add keeps a copy of a section. The list holds pointers, so that it is cheap to grow.
+func (s *smallSections) add(sec section) { s.list = append(s.list, &sec) }
+
 // isSmall reports whether one short read gets all of a section and its block table.
 func (s *section) isSmall() bool {
 	return s.blocks == 1 && max(s.bytes, s.dataSize) <= minShare && s.table == s.data+s.dataSize

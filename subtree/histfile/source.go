@@ -21,7 +21,7 @@ const (
 // block from off on, or in a later block. The source's key in the queue is at most the seq of its
 // next record.
 type source struct {
-	sec    *section
+	sec    section  // a copy: a pointer would keep its whole footer page in memory
 	want   blockSet // nil: every block is wanted
 	filter bool     // only records for which Merge.wants is true are kept
 	placed bool     // block was set
@@ -44,7 +44,7 @@ type tableRows struct {
 // single topics need.
 func (m *Merge) sourceRow(s *source, block uint32) (*blockRow, error) {
 	if s.want != nil {
-		return m.row(m.file, s.sec, block)
+		return m.row(m.file, &s.sec, block)
 	}
 	page := block / tablePage
 	for i := range s.table {
@@ -52,7 +52,7 @@ func (m *Merge) sourceRow(s *source, block uint32) (*blockRow, error) {
 			return &s.table[i].rows[block%tablePage], nil
 		}
 	}
-	rows, err := m.readTablePage(m.file, s.sec, page)
+	rows, err := m.readTablePage(m.file, &s.sec, page)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (m *Merge) load(s *source) error {
 func (m *Merge) locate(s *source) (*blockRow, error) {
 	if !s.placed {
 		if s.sec.first < m.next {
-			block, err := m.seek(m.file, s.sec, m.next)
+			block, err := m.seek(m.file, &s.sec, m.next)
 			if err != nil {
 				return nil, err
 			}
