@@ -29,7 +29,7 @@ func (s *Store) seal(w Window, next func() ([]byte, error)) error {
 	if at, err := s.windowIndex(w); err != nil || at < 0 {
 		return err
 	}
-	records := windowRecords{w: w, table: s.table, spare: &s.chunks}
+	records := windowRecords{w: w, table: s.table, spare: &s.spare}
 	defer records.release()
 	if err := records.collect(next); err != nil {
 		return err

@@ -29,7 +29,7 @@ type Store struct {
 	groups  *groups
 	totals  histfile.Totals // of cursors and point reads
 	views   sync.Pool       // of *[]byte: buffers of views
-	chunks  sync.Pool       // of *[sealChunk]byte: for windows to be sealed
+	spare   sealMemory
 	// spillBytes is for histfile.Create. Tests set it to a small value.
 	spillBytes int
 	// maxListed is for findTargets. Tests set it to a small value.

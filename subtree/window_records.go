@@ -26,11 +26,25 @@ const (
 type windowRecords struct {
 	w       Window
 	table   *topic.Table
-	spare   *sync.Pool // of *[sealChunk]byte
-	chunks  [][]byte   // complete records; a large record has a chunk of its own
-	places  []place    // in seq order, until write
+	spare   *sealMemory
+	chunks  [][]byte // complete records; a large record has a chunk of its own
+	places  []place  // in seq order, until write
 	times   histfile.Times
 	touched byte // keeps the compiler from removing the loads of touch
+}
+
+// sealMemory is what one Seal leaves to the next.
+type sealMemory struct {
+	chunks sync.Pool // of *[sealChunk]byte
+	places sync.Pool // of *[]place
+}
+
+// getPlaces returns an empty list with room for n places, and for a slightly larger window later.
+func (m *sealMemory) getPlaces(n int) []place {
+	if p, ok := m.places.Get().(*[]place); ok && cap(*p) >= n {
+		return (*p)[:0]
+	}
+	return make([]place, 0, n+n/16)
 }
 
 // place says where a record is.
@@ -46,7 +60,7 @@ func (x *windowRecords) collect(next func() ([]byte, error)) error {
 	if n > 1<<31 {
 		return fmt.Errorf("%d messages are too many for a window", n)
 	}
-	x.places = make([]place, 0, min(n, 1<<21))
+	x.places = x.spare.getPlaces(int(min(n, 1<<21)))
 	for x.nextSeq() <= x.w.LastSeq {
 		run, err := next()
 		if errors.Is(err, io.EOF) {
@@ -96,17 +110,18 @@ func (x *windowRecords) newChunk(size int) []byte {
 	if size > sealChunk/8 {
 		return make([]byte, 0, size)
 	}
-	if b, ok := x.spare.Get().(*[sealChunk]byte); ok {
+	if b, ok := x.spare.chunks.Get().(*[sealChunk]byte); ok {
 		return b[:0]
 	}
 	return make([]byte, 0, sealChunk)
 }
 
-// release keeps the chunks for the next window.
+// release keeps the memory for the next window.
 func (x *windowRecords) release() {
+	x.spare.places.Put(new(x.places))
 	for _, b := range x.chunks {
 		if cap(b) == sealChunk {
-			x.spare.Put((*[sealChunk]byte)(b[:sealChunk]))
+			x.spare.chunks.Put((*[sealChunk]byte)(b[:sealChunk]))
 		}
 	}
 }
@@ -150,7 +165,9 @@ func sortByGroup(dst, places []place, n int) (groups [][]place) {
 // write writes all partitions.
 func (x *windowRecords) write(out *histfile.Writer) error {
 	node := func(p []place) topic.ID { return x.table.PartitionNode(topic.PartitionID(p[0].group)) }
-	partitions := sortByGroup(make([]place, len(x.places)), x.places, x.table.Partitions())
+	sorted := x.spare.getPlaces(len(x.places))[:len(x.places)]
+	defer x.spare.places.Put(&sorted)
+	partitions := sortByGroup(sorted, x.places, x.table.Partitions())
 	slices.SortFunc(partitions, func(a, b []place) int { return cmp.Compare(node(a), node(b)) })
 	plans := plansByNode(x.w.Plans)
 	for _, p := range partitions {
