@@ -87,7 +87,6 @@ type Machine struct {
 func New(o Options) *Machine {
 	m := &Machine{table: o.Table, log: o.Log}
 	m.producers.init(o.MaxProducers)
-	m.volumes.init()
 	m.stored.Reset()
 	m.windows.init(o.Sealing, o.Sealed, o.Retained)
 	m.generations.init(o.Planned, o.CheckPlan)

@@ -34,9 +34,33 @@ func (t *Table) tooMany(name []byte, what string, limit int) error {
 // Only the writer may call it.
 func (t *Table) Add(id ID, messages, bytes, lastSeq uint64) {
 	r := t.row(id)
-	r.messages.Store(r.messages.Load() + messages)
-	r.bytes.Store(r.bytes.Load() + bytes)
-	r.lastSeq.Store(lastSeq)
+	storeCount(&r.messages, r.messages.Load()+messages)
+	storeCount(&r.bytes, r.bytes.Load()+bytes)
+	storeCount(&r.lastSeq, lastSeq)
+}
+
+// Count holds the arguments of one Add.
+type Count struct {
+	ID             ID
+	Messages       uint32
+	Bytes, LastSeq uint64
+}
+
+// AddAll calls Add for each of the counts, in order. It loads all their rows first, so that the
+// cache misses overlap.
+func (t *Table) AddAll(counts []Count) {
+	for i := range counts {
+		t.row(counts[i].ID).messages.Load()
+	}
+	for _, c := range counts {
+		t.Add(c.ID, uint64(c.Messages), c.Bytes, c.LastSeq)
+	}
+}
+
+// setTopic marks a node as a topic.
+func (t *Table) setTopic(id ID) {
+	t.row(id).topic.Store(1)
+	t.topicBits.at(uint32(id / 64)).Or(1 << (id % 64))
 }
 
 // promote turns a node that was only a prefix into a topic.
@@ -47,7 +71,7 @@ func (t *Table) promote(id ID) {
 		parts = t.addPartition(parts, id)
 		r.partition.Store(parts - 1)
 	}
-	r.topic.Store(1)
+	t.setTopic(id)
 	t.countTopic(id)
 	t.partCount.Store(parts)
 	t.topicCount.Add(1)
@@ -103,7 +127,7 @@ func (t *Table) grow(c *chain, name []byte) (ID, error) {
 	if !ok {
 		return Root, t.tooMany(name, "bytes of names", len(t.names.dir)<<arenaChunkBits)
 	}
-	t.memory.Add(t.names.put(off, name) + t.rows.reserve(int(c.first)+nodes))
+	t.memory.Add(t.names.put(off, name) + t.reserve(int(c.first)+nodes))
 	parts := t.fill(c, uint32(off))
 	t.link(c)
 	leaf := ID(int(c.first) + nodes - 1)
@@ -153,7 +177,7 @@ func (t *Table) fill(c *chain, off uint32) (parts uint32) {
 		}
 		r.partition.Store(partition)
 		if depth == c.count {
-			r.topic.Store(1)
+			t.setTopic(id)
 		} else {
 			r.first.Store(uint32(id) + 1)
 			r.children.Store(1)

@@ -72,8 +72,11 @@ type Table struct {
 
 	rows       chunked[row]
 	partitions chunked[ID] // node of each partition, written before partCount covers it
-	names      arena
-	index      index
+	// topicBits repeats row.topic with one bit for each node. The topic of every message is
+	// checked, and the bits fit into the processor's cache when the rows do not.
+	topicBits chunked[atomic.Uint64]
+	names     arena
+	index     index
 
 	// The counts are advanced last: every method can find whatever they cover.
 	nodeCount  atomic.Uint32
@@ -100,18 +103,22 @@ func NewTable(maxTopics int) *Table {
 	t := &Table{
 		rows:       newChunked[row](most),
 		partitions: newChunked[ID](most),
+		topicBits:  newChunked[atomic.Uint64](most/64 + 1),
 		names:      newArena(LimitMaxTopics),
 		index:      index{seed: maphash.MakeSeed()},
 	}
 	t.SetMaxTopics(maxTopics)
 	t.matches.open()
 	t.memory.Add(int64(unsafe.Sizeof(*t)) + t.rows.dirBytes() + t.partitions.dirBytes() +
-		t.names.dirBytes())
-	t.memory.Add(t.rows.reserve(1))
+		t.topicBits.dirBytes() + t.names.dirBytes())
+	t.memory.Add(t.reserve(1))
 	t.rows.at(0).partition.Store(uint32(NoPartition))
 	t.nodeCount.Store(1)
 	return t
 }
+
+// reserve makes nodes [0, n) addressable and returns the number of bytes allocated.
+func (t *Table) reserve(n int) int64 { return t.rows.reserve(n) + t.topicBits.reserve(n/64+1) }
 
 // maxNodes returns the largest number of nodes of a table with the given topic limit.
 func maxNodes(topics int) int { return topics*nodesPerTopic + spareNodes }
@@ -189,7 +196,7 @@ func (t *Table) Name(id ID) string {
 }
 
 // IsTopic reports whether the node itself is a topic, and not only a prefix of topics.
-func (t *Table) IsTopic(id ID) bool { return t.row(id).topic.Load() != 0 }
+func (t *Table) IsTopic(id ID) bool { return t.topicBits.at(uint32(id/64)).Load()>>(id%64)&1 != 0 }
 
 // Parent returns the node one segment up. The root is its own parent.
 func (t *Table) Parent(id ID) ID { return t.row(id).parent }

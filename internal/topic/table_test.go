@@ -247,3 +247,18 @@ func TestPartitionOfPromotedNode(t *testing.T) {
 		t.Errorf("a/b is in partition %d of %d", table.Partition(b), table.Partitions())
 	}
 }
+
+// TestTopicBitsAgainstRows has more nodes than one chunk of bits covers.
+func TestTopicBitsAgainstRows(t *testing.T) {
+	table := NewTable(0)
+	for i := 0; table.Nodes() < 65*chunkRows; i++ {
+		name := fmt.Appendf(nil, "%d/a/b/c/d/e/f", i)
+		_, _, _ = table.Intern(name)
+		_, _, _ = table.Intern(name[:len(name)-i%5*2])
+	}
+	for id := range ID(table.Nodes()) {
+		if want := table.row(id).topic.Load() != 0; table.IsTopic(id) != want {
+			t.Fatalf("IsTopic(%d) is not %v", id, want)
+		}
+	}
+}
