@@ -91,7 +91,7 @@ func (m *Machine) checkBatch(b record.Batch, names, nodes uint32) (bad uint32, o
 func (m *Machine) prepareNames() {
 	m.newNames, m.newIDs = m.newNames[:0], m.newIDs[:0]
 	for _, name := range m.names {
-		m.newNames = append(m.newNames, newName{valid: topic.Validate(string(name)) == nil})
+		m.newNames = append(m.newNames, newName{valid: topic.ValidateBytes(name) == nil})
 		m.newIDs = append(m.newIDs, 0)
 	}
 }
@@ -180,6 +180,9 @@ func (m *Machine) intern(b record.Batch, r *Result) bool {
 			continue
 		}
 		i := t - record.NewTopic
+		if i%topic.PreloadStep == 0 { // the proposer lists the names in the order of first use
+			topic.Preload(m.table, m.names[i:])
+		}
 		id, _, err := m.table.Intern(m.names[i])
 		if err != nil { // the name is valid, so the table is full
 			r.Code = TooManyTopics

@@ -123,12 +123,26 @@ func (p *Proposer) add(s *Submission) bool {
 			b.SetPreconditionTopic(i, p.topicRef(s.Names[t-record.NewTopic]))
 		}
 	}
-	for run := b.Records(); len(run) > 0; run = run[record.Scan(run):] {
+	for i, run := 0, b.Records(); len(run) > 0; i, run = i+1, run[record.Scan(run):] {
+		if i%topic.PreloadStep == 0 {
+			p.preload(run, s.Names)
+		}
 		if t := record.Record(run).Topic(); t >= record.NewTopic {
 			record.SetTopic(run, p.topicRef(s.Names[t-record.NewTopic]))
 		}
 	}
 	return true
+}
+
+// preload prepares the topic table for look-ups of the names that the first records of run use.
+func (p *Proposer) preload(run []byte, names []string) {
+	used := make([]string, 0, topic.PreloadStep)
+	for i := 0; i < cap(used) && len(run) > 0; i, run = i+1, run[record.Scan(run):] {
+		if t := record.Record(run).Topic(); t >= record.NewTopic {
+			used = append(used, names[t-record.NewTopic])
+		}
+	}
+	topic.Preload(p.o.Stream.Table(), used)
 }
 
 // checkTopics checks the topic numbers of a batch. newNames reports whether any of them refers to

@@ -47,6 +47,7 @@ func check(name string) string {
 	start, segments := 0, 1
 	for i := 0; i < len(name); i++ {
 		switch c := name[i]; {
+		case c > '/' && c < 0x7f: // most bytes
 		case c == '/':
 			if rule := checkSegment(name[start:i]); rule != "" {
 				return rule
