@@ -7,6 +7,7 @@ import (
 	"github.com/cantus-bus/cantus/cluster/publish"
 	"github.com/cantus-bus/cantus/fsm"
 	"github.com/cantus-bus/cantus/internal/record"
+	"github.com/cantus-bus/cantus/internal/topic"
 	"github.com/cantus-bus/cantus/internal/wire"
 )
 
@@ -162,7 +163,7 @@ func (c *conn) settleBytes(n int) {
 func (c *conn) badAlias(request, count, alias uint32) error {
 	if !c.aliases.defined(alias) {
 		return protocolError("publish %d: alias %d is not defined: the connection has %d", request,
-			alias, len(c.aliases.entries))
+			alias, len(c.aliases.numbers))
 	}
 	c.ack(request, &wire.Ack{Code: wire.CodeInvalid, Count: count, Detail: uint64(alias)}, 0)
 	return nil
@@ -187,7 +188,7 @@ func (c *conn) defineTopics(f wire.Frame) error {
 	if err != nil {
 		return malformed(f.Type, err)
 	}
-	have := len(c.aliases.names)
+	have := len(c.aliases.numbers)
 	if int64(d.FirstAlias) != int64(have) {
 		return protocolError("topics are defined from alias %d: the next one is %d", d.FirstAlias,
 			have)
@@ -197,6 +198,9 @@ func (c *conn) defineTopics(f wire.Frame) error {
 			have+len(d.Names), c.opts.MaxAliases)
 	}
 	for i, name := range d.Names {
+		if i%topic.PreloadStep == 0 {
+			topic.Preload(c.aliases.table, d.Names[i:])
+		}
 		if err := c.aliases.define(name); err != nil {
 			c.badTopic(have+i, err)
 		}

@@ -17,9 +17,10 @@ func appendString[S string | []byte](dst []byte, s S) []byte {
 
 // decoder reads the fields of a body. It keeps the first error; after it, all fields read as zero.
 type decoder struct {
-	b   []byte // whole body
-	off int    // offset of the next field
-	err *Error // without the frame's name, which finish adds
+	b    []byte // whole body
+	text string // if not empty, a copy of b that all decoded strings share
+	off  int    // offset of the next field
+	err  *Error // without the frame's name, which finish adds
 }
 
 // fail records an error unless there is one already.
@@ -94,6 +95,9 @@ func (d *decoder) str(limit int, code Code, what string) string {
 	if !utf8.Valid(b) {
 		d.fail(code, what+" is not UTF-8")
 		return ""
+	}
+	if d.text != "" && len(b) > 0 {
+		return d.text[d.off-len(b) : d.off]
 	}
 	return string(b)
 }

@@ -28,9 +28,9 @@ func AppendDefineTopics(dst []byte, t *DefineTopics) []byte {
 }
 
 // DecodeDefineTopics decodes the body of DEFINE_TOPICS. The caller must check that the names are
-// valid topics and that no alias is skipped.
+// valid topics and that no alias is skipped. The names share one copy of b.
 func DecodeDefineTopics(b []byte) (DefineTopics, error) {
-	d := decoder{b: b}
+	d := decoder{b: b, text: string(b)}
 	t := DefineTopics{FirstAlias: d.u32()}
 	count := d.count(MaxNamesPerFrame, nameMinBytes, CodeProtocol, "names")
 	d.zero(2)
