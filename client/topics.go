@@ -2,11 +2,11 @@ package client
 
 import (
 	"fmt"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/cantus-bus/cantus/internal/topic"
+	"github.com/cantus-bus/cantus/internal/wire/dialer"
 )
 
 // maxTopics is the maximum number of topics that one client publishes to, and the limit for the
@@ -18,14 +18,13 @@ const maxTopics = 16 << 20
 // connection assigns itself.
 type topicTable struct {
 	mu    sync.RWMutex
-	ids   map[string]uint32
-	names []string // by number; Invariant: names[ids[s]] == s
+	names dialer.Names
 }
 
 // id returns the topic's number. It validates and adds a new topic.
 func (t *topicTable) id(name string) (uint32, error) {
 	t.mu.RLock()
-	id, ok := t.ids[name]
+	id, ok := t.names.Find(name)
 	t.mu.RUnlock()
 	if ok {
 		return id, nil
@@ -39,28 +38,21 @@ func (t *topicTable) add(name string) (uint32, error) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if id, ok := t.ids[name]; ok {
+	if id, ok := t.names.Find(name); ok {
 		return id, nil
 	}
-	if len(t.names) >= maxTopics {
+	if t.names.Len() >= maxTopics {
 		return 0, &Error{Op: "publish to " + name, Code: CodeTooManyTopics,
-			Message: fmt.Sprintf("this client has already published to %d topics", len(t.names))}
+			Message: fmt.Sprintf("this client has already published to %d topics", t.names.Len())}
 	}
-	if t.ids == nil {
-		t.ids = map[string]uint32{}
-	}
-	id := uint32(len(t.names))
-	name = strings.Clone(name)
-	t.names = append(t.names, name)
-	t.ids[name] = id
-	return id, nil
+	return t.names.Add(name), nil
 }
 
 // name returns the topic with the given number, which must come from id.
 func (t *topicTable) name(id uint32) string {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return t.names[id]
+	return t.names.Name(id)
 }
 
 // namePage is the number of names in a page of topicNames.

@@ -76,9 +76,9 @@ type Link struct {
 
 		stale   bool // takes no new requests: the other node does not lead, or shuts down
 		closed  bool
-		aliases dialer.Aliases    // by topic id
-		byName  map[string]uint32 // aliases by name, for topics without an id
-		batch   []byte            // buffer for rewriteLocked
+		aliases dialer.Aliases // by topic id
+		byName  dialer.Names   // Invariant: has all aliases; the number of a name is its alias
+		batch   []byte         // buffer for rewriteLocked
 	}
 }
 
@@ -106,7 +106,6 @@ func Dial(ctx context.Context, addr string, hello wire.Hello, leader string, tab
 	}
 	l.mu.requests = make(map[uint32]request)
 	l.mu.refused = make(map[uint32]queued)
-	l.mu.byName = make(map[string]uint32)
 	l.loops.Go(l.writeLoop)
 	l.loops.Go(func() { l.readLoop(conn.Reader) })
 	return l, nil
@@ -185,15 +184,14 @@ func (l *Link) aliasLocked(t uint32, names []string) (uint32, bool) {
 }
 
 func (l *Link) aliasOfNameLocked(name string) uint32 {
-	if a, ok := l.mu.byName[name]; ok {
+	if a, ok := l.mu.byName.Find(name); ok {
 		return a
 	}
 	if l.mu.aliases.Pending() == linkNames {
 		l.mu.buf = l.mu.aliases.AppendDefinitions(l.mu.buf)
 	}
-	a := l.mu.aliases.Add(name)
-	l.mu.byName[name] = a
-	return a
+	l.mu.byName.Add(name)
+	return l.mu.aliases.Add(name)
 }
 
 // OpenProducer asks the leader to open a producer and waits for the answer, until ctx ends.
