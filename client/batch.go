@@ -16,7 +16,7 @@ type batch struct {
 	builder record.BatchBuilder
 	buf     []byte       // memory for builder while the batch is filled, then for bytes
 	bytes   record.Batch // nil until sealed
-	topics  []uint32     // number of each message's topic in the topicTable
+	topics  []uint32     // number of each message's topic in the topicTable, or lateTopic
 	pre     []uint32     // the same for each precondition
 	// callbacks of the messages; may be shorter than topics; nil for a message without one
 	callbacks []func(Ack, error)

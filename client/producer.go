@@ -56,9 +56,10 @@ type Producer struct {
 		// the stream that the epoch and the numbers belong to; nil until the producer was opened,
 		// then it never changes
 		stream     *branch.Lineage
-		next       uint64 // number of the next message to be sealed
-		current    *batch // the batch being filled; nil or empty if no message waits
-		lingerOver bool   // current has waited for Linger
+		next       uint64    // number of the next message to be sealed
+		current    *batch    // the batch being filled; nil or empty if no message waits
+		late       lateNames // Invariant: one for each lateTopic in current, in order
+		lingerOver bool      // current has waited for Linger
 		// sealed batches without an outcome, in order. Invariant: len <= MaxInflightBatches, and
 		// the numbers have no gaps
 		queue      []*batch
@@ -206,7 +207,7 @@ func (p *Producer) PublishSync(ctx context.Context, topic string, payload []byte
 // publish adds a message to the current batch.
 func (p *Producer) publish(ctx context.Context, topic string, payload []byte, headers []Header,
 	done func(Ack, error)) error {
-	id, err := p.c.topics.id(topic)
+	id, err := p.c.topics.idOrLate(topic)
 	if err != nil {
 		return err
 	}
@@ -224,6 +225,9 @@ func (p *Producer) publish(ctx context.Context, topic string, payload []byte, he
 	b := p.currentLocked(size)
 	if err := b.add(id, headers, payload, done); err != nil {
 		return err
+	}
+	if id == lateTopic {
+		p.mu.late.add(topic)
 	}
 	p.chargeLocked(b, size, 1)
 	p.sendIfReadyLocked()

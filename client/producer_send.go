@@ -45,6 +45,10 @@ func (p *Producer) onLinger() {
 func (p *Producer) sealLocked() {
 	b := p.mu.current
 	p.mu.current, p.mu.lingerOver = nil, false
+	if len(p.mu.late.names) > 0 {
+		p.c.topics.resolve(b.topics, p.mu.late.names)
+		p.mu.late.reset()
+	}
 	b.seal(p.o.ID, p.mu.epoch, p.mu.next)
 	p.mu.next += uint64(b.count())
 	p.mu.queue = append(p.mu.queue, b)
@@ -259,6 +263,7 @@ func (p *Producer) abandonLocked(cause error) {
 func (p *Producer) dropCurrentLocked(cause error) {
 	b := p.mu.current
 	p.mu.current = nil
+	p.mu.late.reset()
 	if b != nil && b.count() > 0 {
 		b.settle(0, time.Time{}, false, givenUpError(false, cause))
 		p.reportLocked(b)

@@ -2,8 +2,10 @@ package client
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"unsafe"
 
 	"github.com/cantus-bus/cantus/internal/topic"
 	"github.com/cantus-bus/cantus/internal/wire/dialer"
@@ -19,6 +21,7 @@ const maxTopics = 16 << 20
 type topicTable struct {
 	mu    sync.RWMutex
 	names dialer.Names
+	count atomic.Int64 // names.Len(), for use without mu
 }
 
 // id returns the topic's number. It validates and adds a new topic.
@@ -33,8 +36,8 @@ func (t *topicTable) id(name string) (uint32, error) {
 }
 
 func (t *topicTable) add(name string) (uint32, error) {
-	if err := topic.Validate(name); err != nil {
-		return 0, &Error{Op: "publish", Code: CodeBadTopic, Cause: err}
+	if err := checkTopic(name); err != nil {
+		return 0, err
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -45,7 +48,63 @@ func (t *topicTable) add(name string) (uint32, error) {
 		return 0, &Error{Op: "publish to " + name, Code: CodeTooManyTopics,
 			Message: fmt.Sprintf("this client has already published to %d topics", t.names.Len())}
 	}
+	t.count.Add(1)
 	return t.names.Add(name), nil
+}
+
+func checkTopic(name string) error {
+	if err := topic.Validate(name); err != nil {
+		return &Error{Op: "publish", Code: CodeBadTopic, Cause: err}
+	}
+	return nil
+}
+
+const (
+	// manyTopics is the size of a topicTable from which on a look-up misses the processor's cache.
+	manyTopics = 1 << 15
+	// lateTopic stands for the number of a topic that is looked up when its batch is sealed.
+	lateTopic = ^uint32(0)
+)
+
+// idOrLate is like id, but in a large table it only validates the name and returns lateTopic,
+// because many look-ups at once are faster. It does not do so near maxTopics, where a message may
+// have to be refused.
+func (t *topicTable) idOrLate(name string) (uint32, error) {
+	if n := t.count.Load(); n >= manyTopics && n < maxTopics/2 {
+		return lateTopic, checkTopic(name)
+	}
+	return t.id(name)
+}
+
+// lateNames holds copies of names, in memory that is reused after reset.
+type lateNames struct {
+	names []string
+	text  []byte
+}
+
+func (l *lateNames) add(name string) {
+	l.text = append(l.text, name...)
+	l.names = append(l.names, unsafe.String(&l.text[len(l.text)-len(name)], len(name)))
+}
+
+func (l *lateNames) reset() { l.names, l.text = l.names[:0], l.text[:0] }
+
+// resolve replaces each lateTopic in topics by the number of the next of the names.
+func (t *topicTable) resolve(topics []uint32, names []string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i, name := range names {
+		if i%dialer.PreloadStep == 0 {
+			t.names.Preload(names[i:])
+		}
+		id, ok := t.names.Find(name)
+		if !ok {
+			id = t.names.Add(name)
+		}
+		topics = topics[slices.Index(topics, lateTopic):]
+		topics[0] = id
+	}
+	t.count.Store(int64(t.names.Len()))
 }
 
 // name returns the topic with the given number, which must come from id.

@@ -3,6 +3,7 @@ package dialer
 import (
 	"encoding/binary"
 	"hash/maphash"
+	"runtime"
 	"unsafe"
 )
 
@@ -62,6 +63,36 @@ func (t *Names) Find(name string) (number uint32, ok bool) {
 		}
 	}
 	return 0, false
+}
+
+// PreloadStep is the number of names that one Preload handles.
+const PreloadStep = 64
+
+// Preload brings into the processor's cache what Find will read for the first PreloadStep names. It
+// loads all slots and then all entries in short loops, so that the cache misses overlap.
+func (t *Names) Preload(names []string) {
+	if len(t.slots) == 0 {
+		return
+	}
+	hashes, places := make([]uint64, 0, PreloadStep), make([]uint32, 0, PreloadStep)
+	for _, name := range names[:min(len(names), PreloadStep)] {
+		hashes = append(hashes, hashOf(name))
+	}
+	sum, mask := uint64(0), uint64(len(t.slots)-1)
+	for _, hash := range hashes {
+		sum += t.slots[hash&mask]
+	}
+	for _, hash := range hashes {
+		i := hash & mask
+		for t.slots[i] != 0 && t.slots[i]>>32 != hash {
+			i = (i + 1) & mask
+		}
+		places = append(places, uint32(t.slots[i]))
+	}
+	for _, place := range places {
+		sum += uint64(t.pages[place>>placeBits][place*4%pageBytes])
+	}
+	runtime.KeepAlive(sum)
 }
 
 // Add stores a copy of a name that Find does not find, and returns its number.

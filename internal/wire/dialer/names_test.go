@@ -18,6 +18,7 @@ func TestNamesAgainstMap(t *testing.T) {
 		if n%101 == 0 {
 			name += strings.Repeat("x", n%507)
 		}
+		names.Preload([]string{name})
 		number, known := want[name]
 		if got, ok := names.Find(name); got != number || ok != known {
 			t.Fatalf("Find(%q) = %d, %v, want %d, %v", name, got, ok, number, known)
