@@ -44,6 +44,7 @@ func (n *Node) PlanNow(ctx context.Context) ([]fsm.Generation, error) {
 	case !n.proposer.Leads():
 		return nil, stream.Refuse(fsm.NotLeader, "this node does not lead")
 	}
+	defer n.stream.Hurry()()
 	sealed := stream.LastWindow(n.stream.Machine()).Number
 	if err := n.stream.AwaitArchived(ctx, sealed); err != nil {
 		return nil, fmt.Errorf("cluster: plan: window %d is not archived yet: %w", sealed, err)

@@ -200,7 +200,12 @@ func TestDamageWithoutHelp(t *testing.T) {
 	h.wantEqualFiles()
 	m := c.Leader()
 	files := m.Stream().HistoryFiles()
-	f := files[0] // its messages are no longer in the tip
+	f := files[0]
+	c.Eventually("the tip to drop the file's messages", func() bool {
+		h.publish(1)
+		first, _ := m.Stream().Tip().Bounds()
+		return first > f.LastSeq
+	})
 	path := filepath.Join(m.Dir, "history", f.Name())
 	damaged := make([]byte, f.Size) // a reader may not need a single bit
 	if err := os.WriteFile(path, damaged, 0o600); err != nil {

@@ -41,6 +41,7 @@ func (n *Node) TakeSnapshot(ctx context.Context) (report.SnapshotInfo, error) {
 	if n.snapshots == nil {
 		return report.SnapshotInfo{}, stream.Refuse(fsm.Invalid, "%v", raftfsm.ErrSnapshotsOff)
 	}
+	defer n.stream.Hurry()()
 	done := make(chan error, 1)
 	if !n.tasks.Go(func() { done <- n.snapshotter.take(n.ctx) }) {
 		return report.SnapshotInfo{}, stream.ErrClosed

@@ -70,6 +70,7 @@ type Machine struct {
 	// what the log has made visible.
 
 	visibleSeq, visibleIndex atomic.Uint64
+	visibleBytes             atomic.Uint64
 	visibleTime, messageTime atomic.Int64
 	checkpoints              checkpoints
 
@@ -145,6 +146,7 @@ func (m *Machine) apply(index uint64, data []byte, dst []Result) (h record.Entry
 		return h, nil, err
 	}
 	m.visibleSeq.Store(m.seq)
+	m.visibleBytes.Store(m.storedBytes)
 	m.visibleTime.Store(m.time)
 	m.visibleIndex.Store(m.index)
 	m.sealIfDue()
@@ -159,6 +161,9 @@ func (m *Machine) begin(index uint64) {
 // LastSeq returns the seq of the newest message, or 0 if there is none. It is safe for concurrent
 // use.
 func (m *Machine) LastSeq() uint64 { return m.visibleSeq.Load() }
+
+// Bytes returns the size of all records that were ever stored. It is safe for concurrent use.
+func (m *Machine) Bytes() uint64 { return m.visibleBytes.Load() }
 
 // LastTime returns the time of the last applied entry of any kind, in unix nanoseconds. No later
 // message has an earlier time. LastTime is safe for concurrent use.

@@ -32,6 +32,7 @@ func (m *Machine) Restore(r io.Reader) error {
 		return fmt.Errorf("fsm: restore: %w", err)
 	}
 	m.visibleSeq.Store(m.seq)
+	m.visibleBytes.Store(m.storedBytes)
 	m.visibleTime.Store(m.time)
 	m.visibleIndex.Store(m.index)
 	m.windows.publish()

@@ -115,7 +115,7 @@ func TestBlocksAreCopied(t *testing.T) {
 	mustRewrite(t, st, s.generation(1, 1, 2, Format2, threeStores))
 	ctx, l := context.Background(), &countingLimiter{budget: 1 << 30}
 	must.Do(t, st.Rewrite(ctx, s.generation(2, 1, 3, Format2, threeStores), l))
-	if uint64(l.asked+paceBytes) < st.Files()[0].Bytes {
+	if int64(l.asked+paceBytes) < st.Files()[0].Size*9/10 {
 		t.Errorf("the limiter saw only %d bytes", l.asked)
 	}
 	must.Do(t, st.Scrub(ctx, nil))
@@ -164,5 +164,15 @@ func TestFormatsKeepTheirBytes(t *testing.T) {
 		if got != want {
 			t.Errorf("the sums of Format%d are %s, want %s", f+1, got, want)
 		}
+	}
+}
+
+func TestSealReportsItsWork(t *testing.T) {
+	st, s := splitWindows(t, vfs.NewMem(), Format2)
+	w, sum := s.fillWindow(t, rand.New(rand.NewSource(1)), 4000), 0.0
+	w.Pace = func(bytes int) { sum += float64(bytes) }
+	mustSeal(t, st, s, w)
+	if share := sum / float64(st.Files()[0].Bytes); share < 0.9 || share > 1.1 {
+		t.Errorf("Pace got %.2f times the bytes of the window", share)
 	}
 }

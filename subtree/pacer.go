@@ -9,7 +9,7 @@ type Limiter interface {
 }
 
 // paceBytes is how many bytes are read between two calls of a Limiter.
-const paceBytes = 256 << 10
+const paceBytes = 128 << 10
 
 // pacer lets a context and a Limiter control an operation.
 type pacer struct {

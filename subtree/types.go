@@ -33,6 +33,9 @@ type Window struct {
 	FirstSeq, LastSeq uint64
 	Format            Format
 	Plans             []PartitionPlan // used for partitions with 64 KiB or more for each store
+	// Pace is called between steps of the work, and may wait. The bytes of all calls add up to
+	// about those of the records. It may be nil.
+	Pace func(bytes int)
 }
 
 // Generation says what Rewrite writes. The range of windows must cover whole files.

@@ -30,6 +30,7 @@ type windowRecords struct {
 	chunks  [][]byte // complete records; a large record has a chunk of its own
 	places  []place  // in seq order, until write
 	times   histfile.Times
+	work    int  // bytes since the last call of Pace
 	touched byte // keeps the compiler from removing the loads of touch
 }
 
@@ -97,12 +98,21 @@ func (x *windowRecords) add(padded []byte) error {
 		x.chunks = append(x.chunks, x.newChunk(len(rec)))
 		n++
 	}
+	x.worked(len(rec) / 4)
 	from := len(x.chunks[n])
 	x.chunks[n] = append(x.chunks[n], rec...)
 	x.places = append(x.places, place{chunk: uint32(n), from: uint32(from),
 		to: uint32(from + len(rec)), topic: topic.ID(rec.Topic())})
 	x.times.Add(rec.Seq(), rec.Time())
 	return nil
+}
+
+// worked counts work for Pace. Collecting is about a quarter of it.
+func (x *windowRecords) worked(bytes int) {
+	if x.work += bytes; x.work >= paceBytes && x.w.Pace != nil {
+		x.w.Pace(x.work)
+		x.work = 0
+	}
 }
 
 // newChunk returns an empty chunk for a record of a size.
@@ -216,6 +226,7 @@ func (x *windowRecords) writeStore(out *histfile.Writer, places []place) error {
 		return err
 	}
 	for batch := range slices.Chunk(places, 64) {
+		x.worked(bytesAt(batch) * 3 / 4)
 		x.touch(batch)
 		for _, p := range batch {
 			if err := out.Add(x.chunks[p.chunk][p.from:p.to]); err != nil {

@@ -78,7 +78,7 @@ func (a *archiver) run(ctx context.Context) {
 			continue
 		}
 		if !a.has(w) {
-			a.h.waitWhileBusy(ctx, &a.load, archiveDelay, a.tipNearlyFull)
+			a.holdBack(ctx)
 		}
 		if !a.dropped(w) && !a.archive(ctx, w) {
 			return
@@ -143,7 +143,7 @@ func (a *archiver) archive(ctx context.Context, w fsm.Window) bool {
 		return false
 	}
 	for ctx.Err() == nil {
-		err := a.seal(w)
+		err := a.makeWay(func() error { return a.seal(ctx, w) })
 		switch {
 		case err == nil:
 			a.retry.Note(nil)
@@ -200,7 +200,7 @@ func (a *archiver) dropped(w fsm.Window) bool {
 }
 
 // seal reads the window from the tip in one pass, and writes it to the folder.
-func (a *archiver) seal(w fsm.Window) error {
+func (a *archiver) seal(ctx context.Context, w fsm.Window) error {
 	layout, known := a.layouts.advance(w.Number)
 	plans, err := splitters(layout.Plans, a.h.table)
 	if err != nil {
@@ -229,5 +229,7 @@ func (a *archiver) seal(w fsm.Window) error {
 	}
 	sw := subtree.Window{Number: w.Number, FirstSeq: w.FirstSeq, LastSeq: w.LastSeq,
 		Format: formatOf(layout.Aligned), Plans: plans}
+	t := a.h.newTrail(archiveFactor)
+	sw.Pace = func(bytes int) { t.wait(ctx, bytes) }
 	return a.h.store.Seal(sw, next)
 }

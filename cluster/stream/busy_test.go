@@ -16,14 +16,15 @@ func TestLoadMeter(t *testing.T) {
 		seq   uint64
 		busy  bool
 	}{
-		// the first sample: a log that was replayed is no load
-		{0, 1_000_000, false},
-		{time.Second, 1_080_000, true},       // 80 k/s
-		{busySample / 2, 1_080_000, true},    // too soon for a new sample
-		{busySample, 1_080_100, false},       // 2 k/s
-		{10 * time.Second, 1_800_000, false}, // 72 k/s
-		{busySample, 1_800_000 + 4000, true}, // 80 k/s
-		{time.Hour, 1_800_000 + 9000, false},
+		{0, 1_000_000, true},              // nothing is known yet
+		{time.Second, 1_080_000, true},    // 80 k/s
+		{busySample / 2, 1_080_000, true}, // too soon for a new sample
+		{busySample, 1_080_100, false},    // 2 k/s
+		{time.Second, 1_152_100, false},   // 72 k/s
+		{busySample, 1_156_100, true},     // 80 k/s
+		{time.Hour, 1_170_000, true},      // a burst may have begun
+		{busySample, 1_170_000, false},
+		{time.Hour, 1_171_000, false},
 	} {
 		at = at.Add(step.after)
 		if got := m.sample(at, step.seq); got != step.busy {
@@ -33,7 +34,7 @@ func TestLoadMeter(t *testing.T) {
 }
 
 // TestWaitWhileBusyEnds checks that the wait ends after its limit, when it is urgent, when the
-// context ends, and when the stream is not busy.
+// context ends, when the stream is not busy, and when somebody waits for history.
 func TestWaitWhileBusyEnds(t *testing.T) {
 	var f feeder
 	f.open(t, vfs.NewMem())
@@ -47,4 +48,6 @@ func TestWaitWhileBusyEnds(t *testing.T) {
 	cancel()
 	h.waitWhileBusy(ctx, busy(), time.Hour, never)
 	h.waitWhileBusy(context.Background(), &loadMeter{}, time.Hour, never)
+	defer f.s.Hurry()()
+	h.waitWhileBusy(context.Background(), busy(), time.Hour, never)
 }

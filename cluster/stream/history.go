@@ -67,6 +67,8 @@ type history struct {
 	rewriter rewriter
 	scrubber scrubber
 
+	hurried atomic.Int32 // callers of Hurry that are not done
+
 	failed chan error         // capacity 1
 	cancel context.CancelFunc // nil: not started
 	loops  sync.WaitGroup

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/cantus-bus/cantus/fsm"
+	"github.com/cantus-bus/cantus/internal/background"
 	"github.com/cantus-bus/cantus/internal/faults"
 	"github.com/cantus-bus/cantus/internal/task"
 	"github.com/cantus-bus/cantus/internal/topic"
@@ -21,11 +23,12 @@ var errSuperseded = errors.New("a newer plan covers it")
 // the generations of the state machine with the files in the folder to find what is missing, so it
 // keeps no state of its own. history starts its goroutine.
 type rewriter struct {
-	h     *history
-	kick  chan struct{} // capacity 1: a plan came into force, or a window was archived
-	pace  pace
-	load  loadMeter
-	retry *task.Retry
+	h      *history
+	kick   chan struct{} // capacity 1: a plan came into force, or a window was archived
+	pace   pace
+	load   loadMeter
+	behind time.Time // since when generations have been missing; zero: none is
+	retry  *task.Retry
 }
 
 // run writes missing generations until ctx ends.
@@ -37,6 +40,9 @@ func (r *rewriter) run(ctx context.Context) {
 			continue
 		}
 		r.retry.Note(nil)
+		if !slices.ContainsFunc(r.h.machine.Generations(), r.missing) {
+			r.behind = time.Time{}
+		}
 		select {
 		case <-ctx.Done():
 		case <-r.kick:
@@ -54,8 +60,7 @@ func (r *rewriter) writeMissing(ctx context.Context) (first error) {
 		if !r.missing(g) {
 			continue
 		}
-		r.h.waitWhileBusy(ctx, &r.load, rewriteDelay, func() bool { return false })
-		err := r.write(ctx, g)
+		err := background.Do(func() error { return r.write(ctx, g) })
 		switch {
 		case err == nil:
 			r.h.log.Info("history rewritten into stores", "generation", g.Number, "windows",
@@ -109,7 +114,7 @@ func (r *rewriter) write(ctx context.Context, g fsm.Generation) error {
 		}
 		sg.WindowEnds = append(sg.WindowEnds, w.LastSeq)
 	}
-	return r.h.store.Rewrite(ctx, sg, &limiter{r, g})
+	return r.h.store.Rewrite(ctx, sg, &limiter{r, g, r.h.newTrail(rewriteFactor)})
 }
 
 // decodePlan decodes the plan of a partition. It returns an error if the plan names another
@@ -145,13 +150,16 @@ func (s splitter) Stores() int { return s.Len() }
 // limiter limits the rate at which one generation is written, and ends the writing when the
 // generation is no longer in force.
 type limiter struct {
-	r *rewriter
-	g fsm.Generation
+	r     *rewriter
+	g     fsm.Generation
+	trail *trail
 }
 
 // Wait implements subtree.Limiter.
 func (l *limiter) Wait(ctx context.Context, bytes int) error {
 	faults.Pass(faults.Split)
+	l.r.holdBack(ctx)
+	l.trail.wait(ctx, bytes)
 	if !l.r.inForce(l.g) {
 		return errSuperseded
 	}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cantus-bus/cantus/internal/background"
 	"github.com/cantus-bus/cantus/internal/pause"
 )
 
@@ -36,7 +37,7 @@ func (s *scrubber) run(ctx context.Context) {
 // scrub checks all files once.
 func (s *scrubber) scrub(ctx context.Context) {
 	before := len(s.h.store.Damaged())
-	err := s.h.store.Scrub(ctx, s)
+	err := background.Do(func() error { return s.h.store.Scrub(ctx, s) })
 	if ctx.Err() != nil {
 		return
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cantus-bus/cantus/cmd/cantus/daemon"
 	"github.com/cantus-bus/cantus/configs"
+	"github.com/cantus-bus/cantus/internal/background"
 	"github.com/cantus-bus/cantus/internal/config"
 	"github.com/cantus-bus/cantus/internal/gcpace"
 )
@@ -76,6 +77,7 @@ func (a *app) serve(ctx context.Context, f serveFlags) (err error) {
 	for _, text := range loaded.Config.Warnings() {
 		o.Logger.Warn(text)
 	}
+	background.Enable()
 	if os.Getenv("GOGC") == "" {
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()

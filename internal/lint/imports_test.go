@@ -64,6 +64,7 @@ var layers = map[string]int{
 	"cmd/cantus/contexts":       1,
 	"cmd/cantus/output":         1,
 	"configs":                   1,
+	"internal/background":       1,
 	"internal/branch":           1,
 	"internal/bubble":           1,
 	"internal/control":          1,

@@ -17,7 +17,7 @@ func (osFS) Create(name string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return osFile{f}, nil
+	return &osOutput{osFile: osFile{f}}, nil
 }
 
 func (osFS) Open(name string) (File, error) {
@@ -34,7 +34,7 @@ func (osFS) OpenAppend(name string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return osFile{f}, nil
+	return &osOutput{osFile: osFile{f}}, nil
 }
 
 type osEditable struct{ osFile }
@@ -82,3 +82,25 @@ func (f osFile) Size() (int64, error) {
 }
 
 func (f osFile) Prefetch(offset, length int64) { advisePrefetch(f.File, offset, length) }
+
+// stepBytes is how much of a file goes to the disk at once. The syncs of other files wait for that.
+const stepBytes = 256 << 10
+
+// osOutput is a file that goes to the disk in steps while it is written. Otherwise its Sync would
+// keep the disk busy for as long as the whole file takes.
+type osOutput struct {
+	osFile
+	dirty int // bytes that were written since the last step
+}
+
+func (f *osOutput) Write(b []byte) (n int, err error) {
+	for n < len(b) && err == nil {
+		var written int
+		written, err = f.File.Write(b[n:min(len(b), n+stepBytes-f.dirty)])
+		n, f.dirty = n+written, f.dirty+written
+		if err == nil && f.dirty == stepBytes {
+			f.dirty, err = 0, writeBack(f.File)
+		}
+	}
+	return n, err
+}

@@ -27,3 +27,15 @@ func (f osEditable) Sync() error {
 }
 
 func (f osEditable) Reserve(size int64) { _ = unix.Fallocate(int(f.Fd()), 0, 0, size) }
+
+// writeBack waits for the bytes of a file that are on their way to the disk, and sends the others.
+// It must report errors of the disk, because the next Sync would not report them again.
+func writeBack(f *os.File) error {
+	switch err := unix.SyncFileRange(int(f.Fd()), 0, 0,
+		unix.SYNC_FILE_RANGE_WAIT_BEFORE|unix.SYNC_FILE_RANGE_WRITE); err {
+	case nil, unix.EINTR, unix.ENOSYS, unix.EPERM, unix.EINVAL, unix.EOPNOTSUPP:
+		return nil
+	default:
+		return pathError(OpWrite, f.Name(), err)
+	}
+}

@@ -9,3 +9,5 @@ func adviseRandom(*os.File) {}
 func advisePrefetch(*os.File, int64, int64) {}
 
 func (osEditable) Reserve(int64) {}
+
+func writeBack(*os.File) error { return nil }

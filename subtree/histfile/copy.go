@@ -145,17 +145,17 @@ func (w *Writer) copyThrough(buf []byte, f *File, rows []blockRow) error {
 	if err := f.read(w.reader.Op, f.handle, buf, int64(rows[0].offset)); err != nil {
 		return err
 	}
-	at, raw := uint64(0), 0
+	at := uint64(0)
 	for i := range rows {
 		row := &rows[i]
 		if checksum(buf[at:][:row.stored]) != row.crc {
 			return f.corrupt(w.reader.Op, int64(row.offset), wrongBlockSum, nil)
 		}
 		row.offset = w.out.off + at
-		at, raw = at+uint64(row.stored), raw+int(row.raw)
+		at += uint64(row.stored)
 	}
 	if err := w.out.write(buf); err != nil {
 		return err
 	}
-	return w.o.Copied(raw)
+	return w.o.Copied(len(buf))
 }

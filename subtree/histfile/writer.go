@@ -28,7 +28,7 @@ type WriterOptions struct {
 	// SpillBytes bounds the compressed blocks that wait in memory, and each kind of rows of the
 	// footer. 0 means 8 MiB.
 	SpillBytes int
-	// Copied is called with the bytes of records in blocks that were copied. Its error ends the
+	// Copied is called with the stored bytes of blocks that were copied. Its error ends the
 	// writing. Copy needs it.
 	Copied func(bytes int) error
 }

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package background
+
+func isMainThread() bool { return false }
+
+func lowerPriority() {}
