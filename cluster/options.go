@@ -90,7 +90,7 @@ type Options struct {
 
 	LogDir          string       // folder for the log, the term and the vote; "": DataDir
 	LogStore        string       // LogStoreSequential (default), LogStoreBolt or LogStoreMemory
-	Codec           record.Codec // compression of entries; default: S2
+	Codec           record.Codec // compression of entries; default: LZ4
 	Uncompressed    bool         // entries are not compressed, whatever Codec says
 	MaxInflight     int          // bytes of publishes that have no outcome yet; default: 64 MiB
 	EntriesInflight int          // entries that are proposed and not answered; default: 16
@@ -162,7 +162,7 @@ func (o Options) withDefaults() Options {
 	o.GossipListen = cmp.Or(o.GossipListen, "127.0.0.1:0")
 	o.LogStore = cmp.Or(o.LogStore, LogStoreSequential)
 	o.OnDamage = cmp.Or(o.OnDamage, OnDamageRejoin)
-	o.Codec = cmp.Or(o.Codec, record.CodecS2)
+	o.Codec = cmp.Or(o.Codec, record.CodecLZ4)
 	o.MaxInflight = cmp.Or(o.MaxInflight, DefaultMaxInflight)
 	o.EntriesInflight = cmp.Or(o.EntriesInflight, DefaultEntriesInflight)
 	o.MinFreeBytes = cmp.Or(o.MinFreeBytes, DefaultMinFreeBytes)

@@ -18,7 +18,7 @@ tip: # large enough for the last few minutes of the stream, which most readers w
   size: 1GiB
 
 log:
-  codec: s2 # s2, lz4, zstd or none
+  codec: lz4 # s2, lz4, zstd or none
   min_free: 1GiB # refuse publishes while the disk has less free space
 
 raft: # shorter timeouts than for several nodes, because no other node can take over

@@ -82,7 +82,7 @@ type Retention struct {
 type Log struct {
 	Dir           string `key:"dir"`
 	Store         string `key:"store" default:"sequential" enum:"sequential,bolt"`
-	Codec         string `key:"codec" default:"s2" enum:"s2,lz4,zstd,none"`
+	Codec         string `key:"codec" default:"lz4" enum:"s2,lz4,zstd,none"`
 	MinFree       Size   `key:"min_free" default:"256MiB"`
 	SnapshotBytes Size   `key:"snapshot_bytes" default:"256MiB"`
 	KeepBytes     Size   `key:"keep_bytes" default:"512MiB"`

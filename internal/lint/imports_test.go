@@ -73,6 +73,7 @@ var layers = map[string]int{
 	"internal/leak":             1,
 	"internal/lint":             1,
 	"internal/loopback":         1,
+	"internal/lz4enc":           1,
 	"internal/meter":            1,
 	"internal/pause":            1,
 	"internal/units":            1,

@@ -7,6 +7,8 @@ import (
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
+
+	"github.com/cantus-bus/cantus/internal/lz4enc"
 )
 
 // Codec is the compression of an entry's body. Codecs are written to disk: never renumber them.
@@ -14,8 +16,8 @@ type Codec uint8
 
 const (
 	CodecNone Codec = iota
-	CodecS2         // the default: least CPU time per byte saved, see DESIGN.md
-	CodecLZ4        // block format
+	CodecS2         // block format
+	CodecLZ4        // block format; the default, which takes the least CPU time: see DESIGN.md
 	CodecZstd       // fastest level
 )
 
@@ -32,7 +34,7 @@ func (c Codec) String() string {
 // compressor holds buffers and encoders that are reused for every entry.
 type compressor struct {
 	out  []byte
-	lz4  lz4.Compressor
+	lz4  lz4enc.Encoder
 	zstd *zstd.Encoder // created at first use
 }
 
@@ -47,10 +49,8 @@ func (c *compressor) compress(codec Codec, body []byte) (out []byte, ok bool) {
 		out = s2.Encode(c.out, body)
 	case CodecLZ4:
 		c.grow(lz4.CompressBlockBound(len(body)))
-		n, err := c.lz4.CompressBlock(body, c.out)
-		if err != nil || n == 0 {
-			// n is 0 if body cannot be compressed. An error means that c.out is too small, which
-			// CompressBlockBound rules out.
+		n := c.lz4.Encode(body, c.out)
+		if n == 0 {
 			return nil, false
 		}
 		out = c.out[:n]

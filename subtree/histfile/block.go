@@ -3,6 +3,7 @@ package histfile
 import (
 	"github.com/pierrec/lz4/v4"
 
+	"github.com/cantus-bus/cantus/internal/lz4enc"
 	"github.com/cantus-bus/cantus/internal/record"
 	"github.com/cantus-bus/cantus/internal/topic"
 )
@@ -28,7 +29,7 @@ const (
 type blockCodec struct {
 	format Format
 	first  lz4.Compressor // for Format1
-	second compressor     // for Format2
+	second lz4enc.Encoder // for Format2
 	out    []byte
 }
 
@@ -40,11 +41,11 @@ func (c *blockCodec) encode(raw []byte) []byte {
 	out := c.out[:cap(c.out)]
 	n := 0
 	if c.format == Format2 {
-		n = c.second.compress(raw, out)
+		n = c.second.Encode(raw, out)
 	} else if size, err := c.first.CompressBlock(raw, out); err == nil {
 		n = size
 	}
-	if n == 0 || !savesEnough(n, len(raw)) {
+	if n == 0 || !lz4enc.SavesEnough(n, len(raw)) {
 		return raw
 	}
 	return out[:n]

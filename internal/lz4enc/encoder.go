@@ -1,8 +1,16 @@
-package histfile
+// Package lz4enc compresses records into LZ4 blocks. It takes a fifth to a third less time than the
+// encoder of the LZ4 library, and much less for payloads that do not compress.
+//
+// Its output must never change: all nodes must write the same history files, whatever their build.
+package lz4enc
 
-import "math/bits"
+import (
+	"encoding/binary"
+	"math/bits"
+)
 
-// These numbers and all choices of compressor are part of Format2: they determine a file's bytes.
+var le = binary.LittleEndian
+
 const (
 	hashBits = 13
 	// A block is given up after trialMatches matches and trialBytes, or later, if too little was
@@ -18,21 +26,21 @@ const (
 	lastStart    = 12 // bytes at the end in which no match begins
 )
 
-// compressor writes LZ4 blocks, see https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md.
+// Encoder writes LZ4 blocks, see https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md.
 // Its table fits into the processor's first cache, and it gives up early on bytes that do not
 // compress.
-type compressor struct {
+type Encoder struct {
 	table [1 << hashBits]uint16 // by hash of six bytes: the low bits of their last position
 }
 
 func hash6(v uint64) uint64 { return v * (0xcf1bbcdcbf9b << 16) >> (64 - hashBits) }
 
-// savesEnough reports whether compression saves an eighth.
-func savesEnough(stored, raw int) bool { return stored <= raw-raw/8 }
+// SavesEnough reports whether compression saves an eighth.
+func SavesEnough(stored, raw int) bool { return stored <= raw-raw/8 }
 
-// compress writes src to dst and returns the size, or 0 if it gives up. dst must have
+// Encode writes src to dst and returns the size, or 0 if it gives up. dst must have
 // lz4.CompressBlockBound bytes.
-func (c *compressor) compress(src, dst []byte) int {
+func (c *Encoder) Encode(src, dst []byte) int {
 	clear(c.table[:])
 	n, done := 0, 0 // dst[:n] encodes src[:done]
 	for matches := 1; ; matches++ {
@@ -54,7 +62,7 @@ func (c *compressor) compress(src, dst []byte) int {
 		}
 		le.PutUint16(dst[n:], uint16(at-from))
 		n, done = putLength(dst, n+2, length), end
-		if !savesEnough(n, done) && matches >= trialMatches && done >= trialBytes {
+		if !SavesEnough(n, done) && matches >= trialMatches && done >= trialBytes {
 			return 0
 		}
 	}
@@ -62,7 +70,7 @@ func (c *compressor) compress(src, dst []byte) int {
 
 // find returns a position from start on whose minMatch bytes also stand at an earlier one, or -1.
 // Its steps grow while it finds nothing.
-func (c *compressor) find(src []byte, start int) (at, from int) {
+func (c *Encoder) find(src []byte, start int) (at, from int) {
 	for at = start; at+2 < len(src)-lastStart; at += 2 + (at-start)>>5 {
 		v := le.Uint64(src[at : at+8])
 		if from = c.swap(v, at); le.Uint32(src[from:from+4]) == uint32(v) && from < at {
@@ -77,7 +85,7 @@ func (c *compressor) find(src []byte, start int) (at, from int) {
 
 // swap notes that the bytes v stand at a position. It returns where they may have stood before, up
 // to 65,535 bytes earlier.
-func (c *compressor) swap(v uint64, at int) (from int) {
+func (c *Encoder) swap(v uint64, at int) (from int) {
 	slot := &c.table[hash6(v)]
 	from, *slot = at-int(uint16(at)-*slot), uint16(at)
 	return from
