@@ -32,7 +32,30 @@ func (p *Place) makeRaftDir() error {
 		return fmt.Errorf("log.dir is %s, but the raft log is in %s: move that folder into %[1]s and make %[3]s a link to it, or unset log.dir",
 			p.LogDir, target, path)
 	}
-	return nil
+	return p.claim(path)
+}
+
+// ownerFile is in a raft/ that is a link. It has the path of the data folder that used it last.
+const ownerFile = "OWNER"
+
+// claim returns an error if raft/ is a link to the log of another data folder, as in a copy of it.
+func (p *Place) claim(path string) error {
+	if _, err := os.Readlink(path); err != nil {
+		return nil
+	}
+	b, _ := os.ReadFile(filepath.Join(path, ownerFile)) // without it there is no owner
+	switch owner := string(b); {
+	case sameFile(owner, p.Dir):
+		return nil
+	case owner != "" && sameFile(filepath.Join(owner, RaftDir), path):
+		return fmt.Errorf("%s is a link to the raft log of data folder %s: if this folder replaces that one, remove the link there",
+			path, owner)
+	}
+	own, err := filepath.Abs(p.Dir)
+	if err != nil {
+		return err
+	}
+	return vfs.Replace(p.FS, filepath.Join(path, ownerFile), []byte(own))
 }
 
 // createRaftDir creates raft/. In LogDir it gets a new name, so that a node never takes the log of
@@ -44,6 +67,11 @@ func (p *Place) createRaftDir(path string) error {
 	parent, err := filepath.Abs(p.LogDir)
 	if err != nil {
 		return err
+	}
+	moved := filepath.Join(parent, RaftDir)
+	if id, _ := ReadIdentity(p.FS, p.Dir); id.HasLog && isFolder(p.FS, moved) {
+		return fmt.Errorf("%s is missing: if %s is the log of this node, run \"ln -sT %[2]s %[1]s\"; otherwise rename it",
+			path, moved)
 	}
 	if err := os.MkdirAll(parent, 0o700); err != nil {
 		return err
@@ -83,7 +111,7 @@ func (p *Place) moveRaft(aside string) error {
 	from := filepath.Join(p.Dir, RaftDir)
 	err := moveFiles(p.FS, from, filepath.Join(p.Dir, aside, RaftDir), "")
 	if errors.Is(err, syscall.EXDEV) {
-		return moveFiles(p.FS, from, filepath.Join(from, aside), "")
+		err = moveFiles(p.FS, from, filepath.Join(from, aside), "")
 	}
-	return err
+	return errors.Join(err, p.claim(from))
 }

@@ -64,6 +64,22 @@ func TestLogOnAnotherDisk(t *testing.T) {
 	want("raft-*/log.db", 0)
 	want("raft-*/damaged-*/log.db", 1)
 
+	twin := t.TempDir()
+	must.Do(t, os.CopyFS(twin, os.DirFS(dir)))
+	open(Place{Dir: twin}, "raft log of data folder "+dir)
+
 	must.Do(t, os.RemoveAll(logDir))
 	open(p, "mount its disk")
+}
+
+func TestMovedLogWithoutALink(t *testing.T) {
+	dir, logDir := t.TempDir(), t.TempDir()
+	f, err := Open(Place{Dir: dir}, hclog.NewNullLogger())
+	must.Do(t, err)
+	must.Do(t, errors.Join(f.SetHasLog(), f.Close(),
+		os.Rename(f.RaftDir(), filepath.Join(logDir, RaftDir))))
+	_, err = Open(Place{Dir: dir, LogDir: logDir}, hclog.NewNullLogger())
+	if err == nil || !strings.Contains(err.Error(), "ln -sT") {
+		t.Error(err)
+	}
 }
