@@ -11,14 +11,21 @@ import (
 	"github.com/cantus-bus/cantus/internal/bubble"
 )
 
-// TestLeaderSendsWhileItSyncs stops the disk of the leader. The followers get its entry, but nobody
-// commits it before the leader has it too.
-func TestLeaderSendsWhileItSyncs(t *testing.T) {
+// withLeader runs a test on a simulated cluster that has elected a leader.
+func withLeader(t *testing.T, test func(*testing.T, *simCluster)) {
 	bubble.Test(t, t.Name(), func(t *testing.T) {
 		c := newSimCluster(t, 1, simFounders)
 		c.start()
 		defer c.end()
 		time.Sleep(20 * time.Second)
+		test(t, c)
+	})
+}
+
+// TestLeaderSendsWhileItSyncs stops the disk of the leader. The followers get its entry, but nobody
+// commits it before the leader has it too.
+func TestLeaderSendsWhileItSyncs(t *testing.T) {
+	withLeader(t, func(t *testing.T, c *simCluster) {
 		leader := c.leader()
 		before := leader.process().node.raft.LastIndex()
 		leader.disk.pause()
@@ -38,11 +45,7 @@ func TestLeaderSendsWhileItSyncs(t *testing.T) {
 }
 
 func TestFollowersSyncBeforeTheyAnswer(t *testing.T) {
-	bubble.Test(t, t.Name(), func(t *testing.T) {
-		c := newSimCluster(t, 1, simFounders)
-		c.start()
-		defer c.end()
-		time.Sleep(20 * time.Second)
+	withLeader(t, func(t *testing.T, c *simCluster) {
 		leader := c.leader()
 		for _, n := range c.nodes {
 			if n != leader {
@@ -60,11 +63,7 @@ func TestFollowersSyncBeforeTheyAnswer(t *testing.T) {
 // TestNewTermWaitsForTheLog lets one write of the leader hang. The node must not enter the next
 // term, in which it would answer for that entry.
 func TestNewTermWaitsForTheLog(t *testing.T) {
-	bubble.Test(t, t.Name(), func(t *testing.T) {
-		c := newSimCluster(t, 1, simFounders)
-		c.start()
-		defer c.end()
-		time.Sleep(20 * time.Second)
+	withLeader(t, func(t *testing.T, c *simCluster) {
 		leader, gate := c.leader(), make(chan struct{})
 		defer close(gate)
 		old := leader.process().node

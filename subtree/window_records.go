@@ -28,6 +28,7 @@ type windowRecords struct {
 	table   *topic.Table
 	spare   *sealMemory
 	chunks  [][]byte // complete records; a large record has a chunk of its own
+	open    int      // the chunk that is being filled
 	places  []place  // in seq order, until write
 	times   histfile.Times
 	work    int  // bytes since the last call of Pace
@@ -93,10 +94,12 @@ func (x *windowRecords) add(padded []byte) error {
 		return fmt.Errorf("a message has seq %d, want %d; the window ends at %d", seq, x.nextSeq(),
 			x.w.LastSeq)
 	}
-	n := len(x.chunks) - 1
-	if n < 0 || len(x.chunks[n])+len(rec) > cap(x.chunks[n]) {
-		x.chunks = append(x.chunks, x.newChunk(len(rec)))
-		n++
+	n := x.open
+	if n == len(x.chunks) || len(x.chunks[n])+len(rec) > cap(x.chunks[n]) {
+		n, x.chunks = len(x.chunks), append(x.chunks, x.newChunk(len(rec)))
+		if cap(x.chunks[n]) > len(rec) {
+			x.open = n
+		}
 	}
 	x.worked(len(rec) / 4)
 	from := len(x.chunks[n])

@@ -14,6 +14,8 @@ const (
 	archiveFactor = 2       // bytes that may be archived for each byte that arrives
 	rewriteFactor = 4       // the same for rewriting, which writes a message several times
 	trailRate     = 4 << 20 // bytes a second that each of them may write in addition
+	// trailGrowth is the time in which that rate grows by trailRate, so that a large file ends.
+	trailGrowth = 10 * time.Second
 
 	trailQuiet  = 50 * time.Millisecond // after this time without messages there is no limit
 	trailPause  = 4 * time.Millisecond
@@ -25,6 +27,7 @@ type trail struct {
 	factor  float64
 	arrived func() uint64 // returns the bytes of all messages so far
 	hurried func() bool
+	began   time.Time
 
 	credit float64   // bytes of work that are allowed; negative: work has to wait
 	bytes  uint64    // what arrived returned last
@@ -37,6 +40,7 @@ func (h *history) newTrail(factor float64) *trail {
 		factor:  factor,
 		arrived: h.machine.Bytes,
 		hurried: func() bool { return h.hurried.Load() > 0 },
+		began:   time.Now(),
 		bytes:   h.machine.Bytes(),
 		at:      time.Now(),
 	}
@@ -55,7 +59,8 @@ func (t *trail) earn() {
 	if bytes != t.bytes {
 		t.active = now
 	}
-	t.credit += t.factor*float64(bytes-t.bytes) + trailRate*now.Sub(t.at).Seconds()
+	rate := trailRate * (1 + float64(now.Sub(t.began)/trailGrowth))
+	t.credit += t.factor*float64(bytes-t.bytes) + rate*now.Sub(t.at).Seconds()
 	t.credit, t.bytes, t.at = min(t.credit, trailCredit), bytes, now
 	if now.Sub(t.active) >= trailQuiet || t.hurried() {
 		t.credit = 0
