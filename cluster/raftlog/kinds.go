@@ -55,7 +55,7 @@ func (f folder) kind() (Kind, error) {
 	segments, err2 := seqlog.Files(f.fs, f.dir)
 	names, err3 := f.fs.List(f.dir)
 	exists := slices.Contains(names, datadir.LogFile)
-	switch err := cmp.Or(err1, err2, err3); {
+	switch err := errors.Join(err1, err2, err3); {
 	case err != nil:
 		return "", fmt.Errorf("open the raft log: %w", err)
 	case isHead:

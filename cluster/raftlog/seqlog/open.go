@@ -1,7 +1,6 @@
 package seqlog
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -36,8 +35,10 @@ func Open(o Options) (*Log, error) {
 		}
 	}
 	s := newScan(o)
-	err = s.run()
-	if err = cmp.Or(err, s.damage); err == nil {
+	if err = s.run(); err == nil {
+		err = s.damage
+	}
+	if err == nil {
 		err = s.log.resume(s.mark)
 	}
 	if err != nil {
