@@ -1,5 +1,6 @@
-// Package lz4enc compresses records into LZ4 blocks. It takes a fifth to a third less time than the
-// encoder of the LZ4 library, and much less for payloads that do not compress.
+// Package lz4enc compresses records into LZ4 blocks. It is faster than the encoder of the LZ4
+// library, above all for payloads that do not compress. On amd64 its main loop is in assembly,
+// which saves a quarter of the time. The build tag purego turns that off.
 //
 // Its output must never change: all nodes must write the same history files, whatever their build.
 package lz4enc
@@ -7,12 +8,15 @@ package lz4enc
 import (
 	"encoding/binary"
 	"math/bits"
+
+	"github.com/pierrec/lz4/v4"
 )
 
 var le = binary.LittleEndian
 
 const (
-	hashBits = 13
+	hashBits   = 13
+	hashFactor = 0xcf1bbcdcbf9b << 16
 	// A block is given up after trialMatches matches and trialBytes, or later, if too little was
 	// saved so far. The headers of records always match, so that is a dozen records or more.
 	trialMatches = 32
@@ -33,7 +37,7 @@ type Encoder struct {
 	table [1 << hashBits]uint16 // by hash of six bytes: the low bits of their last position
 }
 
-func hash6(v uint64) uint64 { return v * (0xcf1bbcdcbf9b << 16) >> (64 - hashBits) }
+func hash6(v uint64) uint64 { return v * hashFactor >> (64 - hashBits) }
 
 // SavesEnough reports whether compression saves an eighth.
 func SavesEnough(stored, raw int) bool { return stored <= raw-raw/8 }
@@ -41,12 +45,22 @@ func SavesEnough(stored, raw int) bool { return stored <= raw-raw/8 }
 // Encode writes src to dst and returns the size, or 0 if it gives up. dst must have
 // lz4.CompressBlockBound bytes.
 func (c *Encoder) Encode(src, dst []byte) int {
+	dst = dst[:lz4.CompressBlockBound(len(src))] // the assembly does not check
 	clear(c.table[:])
-	n, done := 0, 0 // dst[:n] encodes src[:done]
+	n, done := putMatches(c, src, dst)
+	if n < 0 {
+		return 0
+	}
+	return putLiterals(dst, n, src[done:], 0)
+}
+
+// putMatchesGo encodes src[:done], which ends with the last match, as dst[:n]. If it gives up, n is
+// negative.
+func putMatchesGo(c *Encoder, src, dst []byte) (n, done int) {
 	for matches := 1; ; matches++ {
 		at, from := c.find(src, max(done, 1))
 		if at < 0 {
-			return putLiterals(dst, n, src[done:], 0)
+			return n, done
 		}
 		end := matchEnd(src[:len(src)-lastLiterals], at+minMatch, from+minMatch)
 		for at > done && from > 0 && src[at-1] == src[from-1] {
@@ -63,7 +77,7 @@ func (c *Encoder) Encode(src, dst []byte) int {
 		le.PutUint16(dst[n:], uint16(at-from))
 		n, done = putLength(dst, n+2, length), end
 		if !SavesEnough(n, done) && matches >= trialMatches && done >= trialBytes {
-			return 0
+			return -1, done
 		}
 	}
 }

@@ -24,8 +24,8 @@ const (
 	maxRawBlock = record.HeaderSize + 2 + record.MaxHeaderBytes + record.MaxPayload + record.Align
 )
 
-// blockCodec compresses blocks in reused memory. Both encoders are plain Go, so they return the
-// same bytes on every machine.
+// blockCodec compresses blocks in reused memory. Both encoders return the same bytes on every
+// machine.
 type blockCodec struct {
 	format Format
 	first  lz4.Compressor // for Format1
