@@ -16,6 +16,7 @@ import (
 	"github.com/cantus-bus/cantus/internal/background"
 	"github.com/cantus-bus/cantus/internal/config"
 	"github.com/cantus-bus/cantus/internal/gcpace"
+	"github.com/cantus-bus/cantus/internal/vfs"
 )
 
 // maxGarbage is how much garbage a busy node with a small heap may gather between two collections.
@@ -78,9 +79,10 @@ func (a *app) serve(ctx context.Context, f serveFlags) (err error) {
 		o.Logger.Warn(text)
 	}
 	background.Enable()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	go vfs.FreeInSteps(ctx)
 	if os.Getenv("GOGC") == "" {
-		ctx, stop := context.WithCancel(ctx)
-		defer stop()
 		go gcpace.Run(ctx, min(uint64(loaded.Config.Tip.Size)/2, maxGarbage))
 	}
 	return daemon.Run(ctx, o, func(d *daemon.Daemon) {

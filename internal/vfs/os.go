@@ -47,8 +47,6 @@ func (osFS) Edit(name string) (Editable, error) {
 	return osEditable{osFile{f}}, nil
 }
 
-func (osFS) Remove(name string) error { return os.Remove(name) }
-
 func (osFS) Rename(from, to string) error { return os.Rename(from, to) }
 
 func (osFS) List(dir string) ([]string, error) {

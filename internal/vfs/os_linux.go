@@ -39,3 +39,14 @@ func writeBack(f *os.File) error {
 		return pathError(OpWrite, f.Name(), err)
 	}
 }
+
+// isOnlyReference reports whether a file has no name, and is open only as f. Linux grants a write
+// lease only for a file that nobody else has open.
+func isOnlyReference(f *os.File) bool {
+	var s unix.Stat_t
+	if unix.Fstat(int(f.Fd()), &s) != nil || s.Nlink > 0 {
+		return false
+	}
+	_, err := unix.FcntlInt(f.Fd(), unix.F_SETLEASE, unix.F_WRLCK)
+	return err == nil
+}

@@ -11,3 +11,5 @@ func advisePrefetch(*os.File, int64, int64) {}
 func (osEditable) Reserve(int64) {}
 
 func writeBack(*os.File) error { return nil }
+
+func isOnlyReference(*os.File) bool { return false }
