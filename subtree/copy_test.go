@@ -125,6 +125,15 @@ func TestBlocksAreCopied(t *testing.T) {
 	}
 }
 
+func TestSpilledBlocksAreLimited(t *testing.T) {
+	st, s := splitWindows(t, vfs.NewMem(), Format1, 400, 400, 400)
+	l := &countingLimiter{budget: 1 << 30}
+	must.Do(t, st.Rewrite(t.Context(), s.generation(1, 1, 3, Format2, threeStores), l))
+	if m := st.Files()[0]; int64(l.asked+paceBytes) < int64(m.Bytes)+m.Size*9/10 {
+		t.Errorf("the limiter saw %d bytes for %d of records and %d stored", l.asked, m.Bytes, m.Size)
+	}
+}
+
 func TestDamageIsNotCopied(t *testing.T) {
 	fs := vfs.NewMem()
 	st, s := splitWindows(t, fs, Format2, 400, 400, 400)

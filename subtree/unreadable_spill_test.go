@@ -15,12 +15,12 @@ var errUnreadable = errors.New("the disk cannot be read")
 // unreadable is a file system on which files cannot be read while they are written.
 type unreadable struct{ vfs.FS }
 
-func (u unreadable) Edit(name string) (vfs.Editable, error) {
-	f, err := u.FS.Edit(name)
+func (u unreadable) Create(name string) (vfs.File, error) {
+	f, err := u.FS.Create(name)
 	return unreadableFile{f}, err
 }
 
-type unreadableFile struct{ vfs.Editable }
+type unreadableFile struct{ vfs.File }
 
 func (unreadableFile) ReadAt([]byte, int64) (int, error) { return 0, errUnreadable }
 

@@ -18,8 +18,8 @@ type spill struct {
 	fs    vfs.FS
 	path  string
 	limit int
-	f     vfs.Editable // nil: there is no file
-	size  uint64       // of the file
+	f     vfs.File // nil: there is no file
+	size  uint64   // of the file
 	mem   []byte
 	out   []byte
 }
@@ -38,13 +38,13 @@ func (s *spill) put(b []byte) (uint64, error) {
 
 func (s *spill) flush() error {
 	if s.f == nil {
-		f, err := s.fs.Edit(s.path) // Create would send the bytes to the disk
+		f, err := s.fs.Create(s.path)
 		if err != nil {
 			return err
 		}
 		s.f = f
 	}
-	if _, err := s.f.WriteAt(s.mem, int64(s.size)); err != nil {
+	if _, err := s.f.Write(s.mem); err != nil {
 		return err
 	}
 	s.size += uint64(len(s.mem))

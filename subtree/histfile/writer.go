@@ -28,8 +28,8 @@ type WriterOptions struct {
 	// SpillBytes bounds the compressed blocks that wait in memory, and each kind of rows of the
 	// footer. 0 means 8 MiB.
 	SpillBytes int
-	// Copied is called with the stored bytes of blocks that were copied. Its error ends the
-	// writing. Copy needs it.
+	// Copied is called with the stored bytes of blocks that were copied, from another file or
+	// from the spill. Its error ends the writing. It may be nil.
 	Copied func(bytes int) error
 }
 
@@ -72,6 +72,9 @@ func Create(fsys vfs.FS, path string, m Meta, t *topic.Table, o WriterOptions) (
 	f, err := fsys.Create(path + vfs.TempSuffix)
 	if err != nil {
 		return nil, err
+	}
+	if o.Copied == nil {
+		o.Copied = func(int) error { return nil }
 	}
 	spillBytes := cmp.Or(o.SpillBytes, defaultSpillBytes)
 	newSpill := func(suffix string) spill {
@@ -341,6 +344,9 @@ func (w *Writer) unspill(rows []blockRow) error {
 		}
 		rows[i].offset = w.out.off
 		if err := w.out.write(b); err != nil {
+			return err
+		}
+		if err := w.o.Copied(len(b)); err != nil {
 			return err
 		}
 	}
