@@ -33,11 +33,12 @@ type archiver struct {
 	oldest uint64
 	// done is the number of the newest window that is archived or no longer retained. So are all
 	// windows before it.
-	done     atomic.Uint64
-	progress Progress      // of done
-	ended    chan struct{} // closed when run has returned
-	retry    *task.Retry
-	load     loadMeter
+	done      atomic.Uint64
+	progress  Progress      // of done
+	ended     chan struct{} // closed when run has returned
+	retry     *task.Retry
+	brake     brake
+	ringBytes float64 // size of the tip
 }
 
 // open loads what the folder holds, and sets the floor of the tip accordingly.
@@ -71,14 +72,12 @@ func (a *archiver) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		w, ok := a.next(ctx)
 		if !ok {
+			a.brake.caughtUp()
 			select {
 			case <-ctx.Done():
 			case <-a.kick:
 			}
 			continue
-		}
-		if !a.has(w) {
-			a.holdBack(ctx)
 		}
 		if !a.dropped(w) && !a.archive(ctx, w) {
 			return
@@ -127,6 +126,15 @@ func (a *archiver) drop(ctx context.Context, oldest fsm.Window) bool {
 	return false
 }
 
+// backlog returns the share of the tip that windows take while they wait to be archived.
+func (a *archiver) backlog() float64 {
+	waiting := uint64(0)
+	for _, w := range windowsAfter(a.h.machine.Windows(), a.done.Load()) {
+		waiting += w.Bytes
+	}
+	return float64(waiting) / a.ringBytes
+}
+
 // windowsAfter returns the windows with a higher number.
 func windowsAfter(windows []fsm.Window, number uint64) []fsm.Window {
 	i, _ := slices.BinarySearchFunc(windows, number+1, func(w fsm.Window, n uint64) int {
@@ -143,7 +151,7 @@ func (a *archiver) archive(ctx context.Context, w fsm.Window) bool {
 		return false
 	}
 	for ctx.Err() == nil {
-		err := a.makeWay(func() error { return a.seal(ctx, w) })
+		err := a.brake.do(func() error { return a.seal(ctx, w) })
 		switch {
 		case err == nil:
 			a.retry.Note(nil)
@@ -229,7 +237,6 @@ func (a *archiver) seal(ctx context.Context, w fsm.Window) error {
 	}
 	sw := subtree.Window{Number: w.Number, FirstSeq: w.FirstSeq, LastSeq: w.LastSeq,
 		Format: formatOf(layout.Aligned), Plans: plans}
-	t := a.h.newTrail(archiveFactor)
-	sw.Pace = func(bytes int) { t.wait(ctx, bytes) }
+	sw.Pace = func(bytes int) { a.brake.wait(ctx, bytes) }
 	return a.h.store.Seal(sw, next)
 }

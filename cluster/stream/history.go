@@ -100,15 +100,18 @@ func openHistory(o HistoryOptions, table *topic.Table, tip *tipstore.Store) (*hi
 		failed: make(chan error, 1),
 	}
 	h.archiver = archiver{
-		h:     h,
-		kick:  make(chan struct{}, 1),
-		ended: make(chan struct{}),
-		retry: task.NewRetry(o.Logger, "archiving", o.RetryMin, o.RetryMax),
+		h:         h,
+		kick:      make(chan struct{}, 1),
+		ended:     make(chan struct{}),
+		brake:     h.newBrake(h.archiver.backlog),
+		ringBytes: float64(tip.Stats().RingBytes),
+		retry:     task.NewRetry(o.Logger, "archiving", o.RetryMin, o.RetryMax),
 	}
 	h.rewriter = rewriter{
 		h:     h,
 		kick:  make(chan struct{}, 1),
 		pace:  pace{rate: o.RewriteRate},
+		brake: h.newBrake(h.rewriter.backlog),
 		retry: task.NewRetry(o.Logger, "rewriting into stores", o.RetryMin, o.RetryMax),
 	}
 	h.scrubber = scrubber{h: h, pace: pace{rate: o.ScrubRate}}

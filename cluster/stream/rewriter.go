@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/cantus-bus/cantus/fsm"
-	"github.com/cantus-bus/cantus/internal/background"
 	"github.com/cantus-bus/cantus/internal/faults"
 	"github.com/cantus-bus/cantus/internal/task"
 	"github.com/cantus-bus/cantus/internal/topic"
@@ -16,19 +14,25 @@ import (
 	"github.com/cantus-bus/cantus/subtree/plan"
 )
 
-// errSuperseded ends the writing of a generation that is no longer in force.
-var errSuperseded = errors.New("a newer plan covers it")
+// maxRewriteBacklog is how many windows may be archived while the rewriter is behind.
+const maxRewriteBacklog = 40
+
+// These errors end the writing of a generation.
+var (
+	errSuperseded = errors.New("a newer plan covers it")
+	errUrgent     = errors.New("it needs the normal priority") // which a thread cannot get back
+)
 
 // rewriter writes the files of the generations that are in force, one after the other. It compares
 // the generations of the state machine with the files in the folder to find what is missing, so it
 // keeps no state of its own. history starts its goroutine.
 type rewriter struct {
-	h      *history
-	kick   chan struct{} // capacity 1: a plan came into force, or a window was archived
-	pace   pace
-	load   loadMeter
-	behind time.Time // since when generations have been missing; zero: none is
-	retry  *task.Retry
+	h     *history
+	kick  chan struct{} // capacity 1: a plan came into force, or a window was archived
+	pace  pace
+	brake brake
+	since uint64 // the newest archived window when the rewriter fell behind
+	retry *task.Retry
 }
 
 // run writes missing generations until ctx ends.
@@ -41,7 +45,7 @@ func (r *rewriter) run(ctx context.Context) {
 		}
 		r.retry.Note(nil)
 		if !slices.ContainsFunc(r.h.machine.Generations(), r.missing) {
-			r.behind = time.Time{}
+			r.brake.caughtUp()
 		}
 		select {
 		case <-ctx.Done():
@@ -60,7 +64,7 @@ func (r *rewriter) writeMissing(ctx context.Context) (first error) {
 		if !r.missing(g) {
 			continue
 		}
-		err := background.Do(func() error { return r.write(ctx, g) })
+		err := r.writeBraked(ctx, g)
 		switch {
 		case err == nil:
 			r.h.log.Info("history rewritten into stores", "generation", g.Number, "windows",
@@ -72,6 +76,23 @@ func (r *rewriter) writeMissing(ctx context.Context) (first error) {
 		}
 	}
 	return first
+}
+
+// writeBraked calls write, and begins again if that becomes urgent.
+func (r *rewriter) writeBraked(ctx context.Context, g fsm.Generation) error {
+	if r.brake.behind.IsZero() {
+		_, r.since = r.h.store.Windows()
+	}
+	for {
+		if err := r.brake.do(func() error { return r.write(ctx, g) }); !errors.Is(err, errUrgent) {
+			return err
+		}
+	}
+}
+
+func (r *rewriter) backlog() float64 {
+	_, archived := r.h.store.Windows()
+	return (float64(archived) - float64(r.since)) / maxRewriteBacklog
 }
 
 // missing reports whether the generation can be written and is not written yet.
@@ -114,7 +135,7 @@ func (r *rewriter) write(ctx context.Context, g fsm.Generation) error {
 		}
 		sg.WindowEnds = append(sg.WindowEnds, w.LastSeq)
 	}
-	return r.h.store.Rewrite(ctx, sg, &limiter{r, g, r.h.newTrail(rewriteFactor)})
+	return r.h.store.Rewrite(ctx, sg, &limiter{r, g})
 }
 
 // decodePlan decodes the plan of a partition. It returns an error if the plan names another
@@ -150,16 +171,17 @@ func (s splitter) Stores() int { return s.Len() }
 // limiter limits the rate at which one generation is written, and ends the writing when the
 // generation is no longer in force.
 type limiter struct {
-	r     *rewriter
-	g     fsm.Generation
-	trail *trail
+	r *rewriter
+	g fsm.Generation
 }
 
 // Wait implements subtree.Limiter.
 func (l *limiter) Wait(ctx context.Context, bytes int) error {
 	faults.Pass(faults.Split)
-	l.r.holdBack(ctx)
-	l.trail.wait(ctx, bytes)
+	l.r.brake.wait(ctx, bytes)
+	if l.r.brake.low && l.r.brake.urgent() {
+		return errUrgent
+	}
 	if !l.r.inForce(l.g) {
 		return errSuperseded
 	}

@@ -1,0 +1,113 @@
+package stream
+
+import (
+	"cmp"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cantus-bus/cantus/fsm"
+	"github.com/cantus-bus/cantus/internal/must"
+	"github.com/cantus-bus/cantus/internal/record"
+	"github.com/cantus-bus/cantus/internal/vfs"
+)
+
+func TestBrake(t *testing.T) {
+	const work, step = 20 * creepRate, 64 << 10
+	const few, many = 1000, 3 * creepRate / followFactor
+	for name, test := range map[string]struct {
+		rate     float64       // bytes a second that arrive
+		until    time.Duration // when they stop; 0: never
+		earlier  time.Duration // how long ago the file before was begun
+		caughtUp bool          // after that file
+		backlog  float64
+		hurried  bool
+		want     time.Duration
+	}{
+		"no messages":     {},
+		"a few":           {rate: few, want: 15 * time.Second},
+		"many":            {rate: many, want: 12 * time.Second},
+		"behind for long": {rate: many, earlier: creepTime, want: 5 * time.Second},
+		"behind again": {rate: many, earlier: creepTime, caughtUp: true,
+			want: 12 * time.Second},
+		"far behind":        {rate: many, backlog: followBacklog, want: 5 * time.Second},
+		"urgent":            {rate: many, backlog: urgentBacklog},
+		"they stop":         {rate: few, until: time.Second, want: time.Second + quietTime},
+		"an operator waits": {rate: few, hurried: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			b := brake{
+				backlog: func() float64 { return test.backlog },
+				hurried: func() bool { return test.hurried },
+				arrived: func() uint64 {
+					d := min(time.Since(began), cmp.Or(test.until, time.Hour))
+					return uint64(test.rate * d.Seconds())
+				},
+			}
+			_ = b.do(func() error { time.Sleep(test.earlier); return nil })
+			if test.caughtUp {
+				b.caughtUp()
+			}
+			_ = b.do(func() error {
+				time.Sleep(brakePause)
+				for range work / step {
+					b.wait(t.Context(), step)
+				}
+				return nil
+			})
+			got := time.Since(began) - test.earlier
+			if (got-test.want).Abs() > 3*brakePause || b.low != (name != "urgent") {
+				t.Errorf("%s: the work takes %v, want %v; low: %t", name, got, test.want, b.low)
+			}
+		})
+	}
+}
+
+func TestPaceCountsTheTimeOfTheWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, began := pace{rate: 1000}, time.Now()
+		for range 1000 {
+			time.Sleep(9 * time.Millisecond)
+			_ = p.wait(t.Context(), 10)
+		}
+		if got := time.Since(began); (got - 10*time.Second).Abs() > paceSlack {
+			t.Errorf("the bytes of 10 s take %v", got)
+		}
+	})
+}
+
+func TestUrgentRewriteBeginsAgainOnce(t *testing.T) {
+	fs := vfs.NewMem()
+	f := historyFeeder(t, fs)
+	defer f.Close(t)
+	var begun atomic.Int32
+	resume := make(chan struct{})
+	fs.SetHook(func(op vfs.Op, name string) error {
+		if op == vfs.OpCreate && strings.HasPrefix(filepath.Base(name), "g-") {
+			begun.Add(1)
+			<-resume
+		}
+		return nil
+	})
+	archive := func(windows uint64) {
+		for LastWindow(f.s.Machine()).Number < windows {
+			must.Do(t, f.Publish(1, make([]byte, 3000), "a/b"))
+		}
+		must.Do(t, f.s.AwaitArchived(t.Context(), windows))
+	}
+	must.Do(t, f.Windows(1))
+	archive(100)
+	g := fsm.Generation{Number: 1, FirstWindow: 1, LastWindow: 100}
+	must.Do(t, f.Command(1, record.KindPlan, fsm.PlanBody(g)))
+	must.Eventually(t, "the rewrite to begin", func() bool { return begun.Load() > 0 })
+	archive(100 + maxRewriteBacklog)
+	close(resume)
+	f.Settled(t)
+	if n := begun.Load(); n != 2 {
+		t.Errorf("the rewrite began %d times, want 2", n)
+	}
+}
