@@ -137,3 +137,13 @@ func classify(err error) error {
 	}
 	return fmt.Errorf("open the raft log: %w", err)
 }
+
+// Readable returns an error if the disk cannot read one of raft's files in a folder to its end.
+func Readable(dir string) error {
+	f := folder{vfs.OS(), dir}
+	paths, err := seqlog.Files(f.fs, dir)
+	for _, path := range append(paths, f.path(datadir.LogFile), f.path(datadir.StableFile)) {
+		err = errors.Join(err, datadir.Readable(path))
+	}
+	return err
+}

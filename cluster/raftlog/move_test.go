@@ -139,6 +139,16 @@ func TestMoveComparesTheCopy(t *testing.T) {
 	wantLog(t, f, Bolt, want)
 }
 
+func TestReadableReadsSegments(t *testing.T) {
+	f, _ := newFolder(t, Sequential, 3)
+	must.Do(t, os.WriteFile(f.path(datadir.StableFile), nil, 0o600))
+	must.Do(t, Readable(f.dir))
+	must.Do(t, os.Mkdir(f.path("log-00000099.seg"), 0o700)) // reading a folder fails
+	if Readable(f.dir) == nil {
+		t.Error("no error for a segment that cannot be read")
+	}
+}
+
 func TestBoltFileBesideSegmentsIsDamage(t *testing.T) {
 	f, _ := newFolder(t, Sequential, 5)
 	other, _ := newFolder(t, Bolt, 0)

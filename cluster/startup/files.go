@@ -3,7 +3,6 @@ package startup
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
@@ -49,10 +48,8 @@ func (f *Files) HasSnapshot() bool {
 // the disk cannot read the files, it adds the disk's error, and the files do not count as damaged.
 func (f *Files) RaftDamage(err error) error {
 	if !f.InMemory {
-		for _, name := range []string{datadir.LogFile, datadir.StableFile} {
-			if rerr := datadir.Readable(filepath.Join(f.Folder.RaftDir(), name)); rerr != nil {
-				return errors.Join(err, rerr)
-			}
+		if rerr := raftlog.Readable(f.Folder.RaftDir()); rerr != nil {
+			return errors.Join(err, rerr)
 		}
 	}
 	return datadir.Damaged(datadir.PartRaft, err)
