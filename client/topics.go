@@ -94,7 +94,7 @@ func (t *topicTable) resolve(topics []uint32, names []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i, name := range names {
-		if i%dialer.PreloadStep == 0 {
+		if i%topic.PreloadStep == 0 {
 			t.names.Preload(names[i:])
 		}
 		id, ok := t.names.Find(name)

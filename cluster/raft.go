@@ -127,7 +127,16 @@ func (c *consensus) open() (err error) {
 
 // leadsOthers reports whether this node leads, and needs another node for a majority.
 func (c *consensus) leadsOthers() bool {
-	return c.onFiles.Load() && c.isLeader() && len(c.voters()) > 1
+	if !c.onFiles.Load() || !c.isLeader() {
+		return false
+	}
+	voters := 0
+	for _, s := range c.servers() {
+		if s.Suffrage == raft.Voter {
+			voters++
+		}
+	}
+	return voters > 1
 }
 
 // openStores opens the stores of the log and the vote. If the files of this node are damaged, it

@@ -5,6 +5,8 @@ import (
 	"hash/maphash"
 	"runtime"
 	"unsafe"
+
+	"github.com/cantus-bus/cantus/internal/topic"
 )
 
 // Names numbers names from 0, in the order in which they are added. Unlike a map, it holds no
@@ -65,17 +67,14 @@ func (t *Names) Find(name string) (number uint32, ok bool) {
 	return 0, false
 }
 
-// PreloadStep is the number of names that one Preload handles.
-const PreloadStep = 64
-
-// Preload brings into the processor's cache what Find will read for the first PreloadStep names. It
-// loads all slots and then all entries in short loops, so that the cache misses overlap.
+// Preload brings into the processor's cache what Find will read for the first topic.PreloadStep
+// names. It loads all slots and then all entries in short loops, so that the cache misses overlap.
 func (t *Names) Preload(names []string) {
 	if len(t.slots) == 0 {
 		return
 	}
-	hashes, places := make([]uint64, 0, PreloadStep), make([]uint32, 0, PreloadStep)
-	for _, name := range names[:min(len(names), PreloadStep)] {
+	hashes, places := make([]uint64, 0, topic.PreloadStep), make([]uint32, 0, topic.PreloadStep)
+	for _, name := range names[:min(len(names), topic.PreloadStep)] {
 		hashes = append(hashes, hashOf(name))
 	}
 	sum, mask := uint64(0), uint64(len(t.slots)-1)
