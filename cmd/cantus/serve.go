@@ -15,12 +15,8 @@ import (
 	"github.com/cantus-bus/cantus/configs"
 	"github.com/cantus-bus/cantus/internal/background"
 	"github.com/cantus-bus/cantus/internal/config"
-	"github.com/cantus-bus/cantus/internal/gcpace"
 	"github.com/cantus-bus/cantus/internal/vfs"
 )
-
-// maxGarbage is how much garbage a busy node with a small heap may gather between two collections.
-const maxGarbage = 256 << 20
 
 type serveFlags struct {
 	config, data string
@@ -82,9 +78,6 @@ func (a *app) serve(ctx context.Context, f serveFlags) (err error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	go vfs.FreeInSteps(ctx)
-	if os.Getenv("GOGC") == "" {
-		go gcpace.Run(ctx, min(uint64(loaded.Config.Tip.Size)/2, maxGarbage))
-	}
 	return daemon.Run(ctx, o, func(d *daemon.Daemon) {
 		if f.dev {
 			a.warnOtherContext(o.Logger, d.ClientAddr())

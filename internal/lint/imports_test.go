@@ -59,7 +59,6 @@ var layers = map[string]int{
 	"internal/topic":            10,
 	"internal/launch":           3,
 	"internal/config":           2,
-	"internal/gcpace":           2,
 	"internal/task":             2,
 	"cmd/cantus/contexts":       1,
 	"cmd/cantus/output":         1,
