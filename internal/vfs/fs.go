@@ -15,10 +15,13 @@ type File interface {
 	// Prefetch announces that a range will be read soon, so that the system can start to read it.
 	// It never waits.
 	Prefetch(offset, length int64)
+	// Uncached lets later writes go past the system's cache, if they can: see LargeWrite. It is for
+	// a file from Create.
+	Uncached()
 }
 
 // Editable is an open file that is changed in place. ReadAt may be called at the same time as any
-// other method.
+// other method. Writes go past the system's cache if they can: see LargeWrite.
 type Editable interface {
 	io.ReaderAt
 	io.WriterAt

@@ -367,4 +367,6 @@ func (f *memFile) Size() (int64, error) {
 }
 
 // Prefetch implements File. It does nothing.
+func (f *memFile) Uncached() {}
+
 func (f *memFile) Prefetch(int64, int64) {}

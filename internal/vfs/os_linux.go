@@ -28,6 +28,11 @@ func (f osEditable) Sync() error {
 
 func (f osEditable) Reserve(size int64) { _ = unix.Fallocate(int(f.Fd()), 0, 0, size) }
 
+func openDirect(name string) direct {
+	f, _ := os.OpenFile(name, os.O_WRONLY|unix.O_DIRECT, 0) // an error only costs speed
+	return direct{f}
+}
+
 // writeBack waits for the bytes of a file that are on their way to the disk, and sends the others.
 // It must report errors of the disk, because the next Sync would not report them again.
 func writeBack(f *os.File) error {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/cantus-bus/cantus/internal/vfs"
 )
 
 // A segment is a sequence of batches. A batch says: the log keeps its entries from first to from-1,
@@ -23,7 +25,8 @@ import (
 //	         4 u32 offset of the body          8 u32 bytes of data
 //	        12 u16 bytes of extensions        14 u8 type      15 u8 0
 //	        16 u64 term                       24 i64 time of appending in unix nanoseconds, or 0
-//	bodies  data and extensions of each entry, then zeros up to a multiple of 8 bytes
+//	bodies  data and extensions of each entry, then zeros up to a multiple of 8 bytes, or up to
+//	        the end of a page if the batch is large
 const (
 	headerSize = 48
 	rowSize    = 32
@@ -61,6 +64,14 @@ func (h *header) end() place { return place{h.at.segment, h.at.offset + h.bytes}
 
 // next returns the index after the last entry of the log.
 func (h *header) next() uint64 { return h.from + uint64(h.entries) }
+
+// padToPage makes a large batch end with a page. If the next one is large too, it goes past the
+// system's cache. The log is rarely read, and would only take the place of history there.
+func (h *header) padToPage() {
+	if h.bytes > vfs.LargeWrite {
+		h.bytes += -h.end().offset % vfs.PageSize
+	}
+}
 
 // batchSize returns the bytes of a batch with these entries.
 func batchSize(entries []*raft.Log) int64 {

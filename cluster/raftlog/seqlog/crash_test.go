@@ -75,6 +75,9 @@ func (m *model) store(t *rapid.T) {
 	}
 	m.term += rapid.Uint64Range(0, 1).Draw(t, "new term")
 	list := entries(from, rapid.IntRange(1, 12).Draw(t, "entries"), m.term)
+	if rapid.IntRange(0, 30).Draw(t, "large") == 30 { // its batch is padded
+		list[0].Data = make([]byte, vfs.LargeWrite)
+	}
 	m.change(t, slices.Concat(m.want, list), func() error { return m.log.StoreLogs(list) })
 }
 

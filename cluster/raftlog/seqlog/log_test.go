@@ -2,9 +2,11 @@ package seqlog
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand"
 	"path/filepath"
 	"reflect"
 	"runtime"
@@ -271,4 +273,43 @@ func TestCloseBesideWritesCutsAndReads(t *testing.T) {
 	wg.Wait()
 	first, _ := l.bounds()
 	wantOneOf(t, open(t, on(m.Crash(nil))), entries(first, int(stored-first+1), 1))
+}
+
+// TestLargeAndSmallBatchesOnDisk mixes writes past the system's cache with others, in files that
+// are used again, while another goroutine reads the newest entry through the cache.
+func TestLargeAndSmallBatchesOnDisk(t *testing.T) {
+	o := Options{FS: vfs.OS(), Head: filepath.Join(t.TempDir(), "log.db"), SegmentBytes: 1 << 20}
+	l, r := open(t, o), rand.New(rand.NewSource(1))
+	var reader sync.WaitGroup
+	ctx, stop := context.WithCancel(t.Context())
+	defer func() { stop(); reader.Wait() }()
+	reader.Go(func() {
+		for ; ctx.Err() == nil; runtime.Gosched() {
+			_, last := l.bounds()
+			if err := l.GetLog(last, new(raft.Log)); err != nil && err != raft.ErrLogNotFound {
+				t.Error(err)
+				return
+			}
+		}
+	})
+	var want []*raft.Log
+	for index := uint64(1); index <= 200; index++ {
+		e := &raft.Log{Index: index, Data: make([]byte, 1+r.Intn(4*vfs.LargeWrite))}
+		r.Read(e.Data)
+		must.Do(t, l.StoreLog(e))
+		if end := l.last.end().offset; len(e.Data) > vfs.LargeWrite && end%vfs.PageSize != 0 {
+			t.Fatalf("a large batch ends at byte %d", end)
+		}
+		if want = append(want, e); len(want) == 60 {
+			wantOneOf(t, l, want)
+			must.Do(t, l.DeleteRange(0, want[39].Index))
+			want = want[40:]
+		}
+	}
+	stop()
+	reader.Wait()
+	must.Do(t, l.Close())
+	l = open(t, o)
+	wantOneOf(t, l, want)
+	must.Do(t, l.Close())
 }

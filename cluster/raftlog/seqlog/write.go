@@ -115,6 +115,7 @@ func (l *Log) write(h header, entries []*raft.Log) error {
 			return err
 		}
 	}
+	h.padToPage()
 	if end := int64(h.end().offset); end > l.reserved {
 		l.reserved = min(max(2*end, minReserve), l.SegmentBytes)
 		l.tail.Reserve(l.reserved)
