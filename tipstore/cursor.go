@@ -38,6 +38,10 @@ type Limit struct {
 	// Scan is how many bytes of the ring to look at. A read that reaches it returns with Scanned
 	// advanced, even if it found no match. 0 means DefaultScanBytes.
 	Scan int
+
+	// Archiving says that the records are above the floor, and that the floor stays until the view
+	// is released. The ring keeps them anyway, so they are never copied, and take no spare chunks.
+	Archiving bool
 }
 
 func (l *Limit) normalize() {
@@ -120,7 +124,7 @@ func (c *Cursor) Read(v *View, l Limit) error {
 	}
 	c.reported = max(c.reported, min(c.scanned, l.UpTo))
 	v.Scanned = c.reported
-	if v.finish() {
+	if v.finish(l.Archiving) {
 		c.s.copied.Add(1)
 	}
 	return nil

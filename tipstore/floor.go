@@ -24,6 +24,7 @@ type floor struct {
 	sealed   uint64        // last seq that can be archived now; only for the writer
 	raised   chan struct{} // has capacity 1; signals that archived has changed
 
+	waiting       atomic.Bool  // the writer waits now
 	waits, waited atomic.Int64 // how often the writer waited, and for how many nanoseconds in all
 }
 
@@ -43,6 +44,8 @@ func (f *floor) await(seq uint64) bool {
 	}
 	start := time.Now()
 	f.waits.Add(1)
+	f.waiting.Store(true)
+	defer f.waiting.Store(false)
 	for f.archived.Load() < seq {
 		<-f.raised
 	}
@@ -61,6 +64,9 @@ func (s *Store) SetFloor(seq uint64) {
 	default:
 	}
 }
+
+// Blocked reports whether Append waits for a higher floor.
+func (s *Store) Blocked() bool { return s.ring.floor.waiting.Load() }
 
 // SetSealed says that the messages up to seq, which must be published, can be archived. Append
 // waits only for these. Only the writer may call SetSealed.

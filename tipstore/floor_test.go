@@ -63,13 +63,13 @@ func TestFloorMakesAppendWait(t *testing.T) {
 		fill()
 		w.store.SetSealed(seq)
 	}
-	if n := w.store.Stats().FloorWaits; n != 0 {
+	if n := w.store.Stats().FloorWaits; n != 0 || w.store.Blocked() {
 		t.Fatalf("%d waits before the ring was full", n)
 	}
 	w.store.SetFloor(0) // wakes the writer although nothing has changed
 	done := make(chan struct{})
 	go func() { defer close(done); fill() }()
-	for w.store.Stats().FloorWaits == 0 {
+	for w.store.Stats().FloorWaits == 0 || !w.store.Blocked() {
 		select {
 		case <-done:
 			t.Fatal("Append did not wait for the floor")
@@ -78,8 +78,38 @@ func TestFloorMakesAppendWait(t *testing.T) {
 	}
 	w.store.SetFloor(1)
 	<-done
+	if w.store.Blocked() {
+		t.Error("the store is still blocked")
+	}
 	w.wantBounds(2, MinChunks+4)
 	w.store.SetFloor(NoFloor)
 	fill()
 	w.wantBounds(6, MinChunks+5)
+}
+
+// TestArchivingTakesNoSpareChunks pins more chunks than there are spare ones.
+func TestArchivingTakesNoSpareChunks(t *testing.T) {
+	w, fill := floorWriter(t)
+	w.store.SetFloor(0)
+	for range 3 * MinChunks {
+		fill()
+	}
+	copies := func(r *reader, l Limit) bool {
+		if err := w.read(r, l); err != nil {
+			t.Fatal(err)
+		}
+		return len(r.view.pins) == 0
+	}
+	archiver, other := w.newReader(1, "**"), w.newReader(2*MinChunks+1, "**")
+	defer other.view.Release()
+	if copies(archiver, Limit{Count: 2 * MinChunks, Archiving: true}) {
+		t.Error("the archiver has got a copy")
+	}
+	if copies(other, Limit{}) {
+		t.Error("a reader has got a copy because of the archiver")
+	}
+	archiver.view.Release()
+	if !copies(w.newReader(1, "**"), Limit{Count: 1}) {
+		t.Error("a reader has pinned more than the spare chunks")
+	}
 }

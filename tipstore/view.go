@@ -12,6 +12,7 @@ type View struct {
 
 	ring   *ring
 	pins   []pinned
+	exempt int64  // pins that are counted in ring.exempt
 	buf    []byte // holds the records if they were copied
 	last   part   // the last element of Parts, which may still grow
 	holder Holder // keeps borrowed bytes valid
@@ -57,6 +58,10 @@ type part struct {
 func (v *View) Release() {
 	for _, p := range v.pins {
 		v.ring.unpin(p.chunk)
+	}
+	if v.exempt > 0 {
+		v.ring.exempt.Add(-v.exempt)
+		v.exempt = 0
 	}
 	clear(v.pins)
 	v.pins = v.pins[:0]
@@ -114,12 +119,17 @@ func (v *View) hasRoom(c *chunk, off int) bool {
 
 // finish ends a read. It keeps the pins if the view has records and the ring can spare the chunks.
 // Otherwise it copies the records and unpins. It reports whether it copied any.
-func (v *View) finish() (copied bool) {
+func (v *View) finish(archiving bool) (copied bool) {
 	for n := len(v.pins); n > 0 && v.pins[n-1].chunk != v.last.chunk; n-- {
 		v.ring.unpin(v.pins[n-1].chunk) // the view has no record of this chunk
 		v.pins = v.pins[:n-1]
 	}
-	if v.Count > 0 && v.ring.pinnedCount.Load() <= v.ring.maxPinned {
+	if archiving {
+		v.exempt = int64(len(v.pins))
+		v.ring.exempt.Add(v.exempt)
+		return false
+	}
+	if v.Count > 0 && v.ring.pinnedCount.Load()-v.ring.exempt.Load() <= v.ring.maxPinned {
 		return false
 	}
 	copied = v.Count > 0
