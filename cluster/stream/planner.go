@@ -26,14 +26,18 @@ const (
 
 // NextPlan returns the generation to commit next, or false if there is nothing to plan. The
 // generation covers the archived windows up to number upTo that no generation covers yet, if there
-// are at least minWindows of them. Otherwise it merges generations, if that is due. The stream must
-// keep history.
+// are at least minWindows of them; for the first generation, sealed windows count too. Otherwise it
+// merges generations, if that is due. The stream must keep history.
 func (s *Stream) NextPlan(o plan.Options,
 	minWindows, upTo uint64) (g fsm.Generation, ok bool, err error) {
 	gs, windows := s.machine.Generations(), s.machine.Windows()
 	_, archived := s.history.store.Windows()
 	// While the log is replayed, history may be ahead of it.
 	archived = min(archived, LastWindow(s.machine).Number, upTo)
+	if len(gs) == 0 && uint64(len(windows)) >= minWindows {
+		// Windows are split only once there is a plan, so the first does not wait for the archiver.
+		minWindows = 1
+	}
 	w, ok := unplanned(gs, windows, archived, minWindows)
 	if !ok {
 		w, ok = mergeable(gs, windows, s.machine.Config())

@@ -322,3 +322,25 @@ func (p *plannedStream) continueRewrite(b *breakpoint, fs *vfs.Mem, crash bool, 
 	p.open(p.t, after)
 	p.Replay(p.t)
 }
+
+func TestOnlyTheFirstPlanComesEarly(t *testing.T) {
+	fs := vfs.NewMem()
+	p := newPlannedStream(t, fs)
+	defer p.Close(t)
+	planned := func(upTo uint64) bool {
+		_, ok, err := p.s.NextPlan(plan.Options{}, 3, upTo)
+		must.Do(t, err)
+		return ok
+	}
+	for window := uint64(1); window <= 5; window++ {
+		p.fillWindow("a/b/c")
+		must.Do(t, p.s.AwaitArchived(t.Context(), window))
+		if got := planned(1); got != (window >= 3) {
+			t.Errorf("with %d sealed windows, a plan for the first is due: %t", window, got)
+		}
+	}
+	must.Do(t, p.plan(1, 1))
+	if planned(3) || !planned(4) {
+		t.Error("the second plan is not due after three more windows")
+	}
+}
