@@ -203,6 +203,8 @@ func (o Options) withDefaults() Options {
 		if h.Logger == nil {
 			h.Logger = o.Logger.Named("history")
 		}
+		h.RewriteBacklog = cmp.Or(h.RewriteBacklog,
+			stream.RewriteBacklog(max(o.History.PlanWindows, DefaultPlanWindows)))
 		o.Stream.History = &h
 	}
 	return o

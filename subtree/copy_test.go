@@ -105,13 +105,13 @@ func splitWindows(t *testing.T, fs vfs.FS, f Format, sizes ...int) (*Store, *str
 // TestBlocksAreCopied forbids the temporary file in which blocks wait that were compressed again.
 func TestBlocksAreCopied(t *testing.T) {
 	fs, spilled := vfs.NewMem(), errors.New("a block was spilled")
+	st, s := splitWindows(t, fs, Format2, 400, 400, 400)
 	fs.SetHook(func(_ vfs.Op, name string) error {
 		if strings.Contains(name, ".spill") {
 			return spilled
 		}
 		return nil
 	})
-	st, s := splitWindows(t, fs, Format2, 400, 400, 400)
 	mustRewrite(t, st, s.generation(1, 1, 2, Format2, threeStores))
 	ctx, l := context.Background(), &countingLimiter{budget: 1 << 30}
 	must.Do(t, st.Rewrite(ctx, s.generation(2, 1, 3, Format2, threeStores), l))
@@ -179,9 +179,33 @@ func TestFormatsKeepTheirBytes(t *testing.T) {
 func TestSealReportsItsWork(t *testing.T) {
 	st, s := splitWindows(t, vfs.NewMem(), Format2)
 	w, sum := s.fillWindow(t, rand.New(rand.NewSource(1)), 4000), 0.0
-	w.Pace = func(bytes int) { sum += float64(bytes) }
+	w.Pace = func(bytes int) error { sum += float64(bytes); return nil }
 	mustSeal(t, st, s, w)
 	if share := sum / float64(st.Files()[0].Bytes); share < 0.9 || share > 1.1 {
 		t.Errorf("Pace got %.2f times the bytes of the window", share)
+	}
+}
+
+func TestPaceEndsASealAtAnyStep(t *testing.T) {
+	fs := vfs.NewMem()
+	st, s := splitWindows(t, fs, Format2)
+	w, stop := s.fillWindow(t, rand.New(rand.NewSource(1)), 1000), errors.New("stop")
+	w.Format, w.Plans = Format2, s.planned(threeStores)
+	for steps := 0; ; steps++ {
+		left := steps
+		w.Pace = func(int) error {
+			if left--; left < 0 {
+				return stop
+			}
+			return nil
+		}
+		err := st.Seal(w, s.runs(w))
+		if err == nil && steps > 5 {
+			return
+		}
+		if names, _ := fs.List(st.dir); !errors.Is(err, stop) || len(st.Files()) > 0 ||
+			slices.ContainsFunc(names, func(n string) bool { return n[0] == 'w' }) {
+			t.Fatalf("after %d steps: %v, and the files %q", steps, err, names)
+		}
 	}
 }

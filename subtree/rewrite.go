@@ -96,7 +96,8 @@ func (s *Store) rewrite(ctx context.Context, g Generation, files []*file, l Limi
 	}
 	pace := &pacer{ctx: ctx, l: l}
 	out, err := histfile.Create(s.fs, s.newFile(meta).Path(), meta, s.table, histfile.WriterOptions{
-		Format: g.Format, WindowEnds: g.WindowEnds, SpillBytes: s.spillBytes, Copied: pace.read})
+		Format: g.Format, WindowEnds: g.WindowEnds, SpillBytes: s.spillBytes, Copied: pace.read,
+		Uncached: g.Uncached})
 	if err != nil {
 		return err
 	}

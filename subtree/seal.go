@@ -1,21 +1,26 @@
 package subtree
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
 	"github.com/cantus-bus/cantus/subtree/histfile"
 )
 
+// sealSpillBytes lets the blocks of a usual window wait in memory, even if they do not compress.
+const sealSpillBytes = 80 << 20
+
 // Seal writes a window. next must return runs of complete records with topic id, seq and time set:
-// all from FirstSeq to LastSeq, in order. A run must stay valid until the following call. If next
+// all from FirstSeq to LastSeq, in order. The runs must stay valid until Seal returns. If next
 // returns an error, even io.EOF, Seal fails.
 //
 // If the window is there already, Seal does nothing and does not call next. If its file is damaged,
 // Seal writes it again. It returns ErrOutOfOrder if the window does not follow the last one.
 // After an error history is as before, and Seal may be called again.
 //
-// Seal holds the window's records in memory, and 40 bytes for each.
+// Seal does not copy the runs. It takes up to 32 bytes of memory for each record, and the
+// compressed size of the largest partition that is split.
 func (s *Store) Seal(w Window, next func() (run []byte, err error)) error {
 	s.sealing.Lock()
 	defer s.sealing.Unlock()
@@ -42,8 +47,8 @@ func (s *Store) seal(w Window, next func() ([]byte, error)) error {
 		FirstSeq:    w.FirstSeq,
 		LastSeq:     w.LastSeq,
 	}
-	out, err := histfile.Create(s.fs, s.newFile(meta).Path(), meta, s.table,
-		histfile.WriterOptions{Format: w.Format, SpillBytes: s.spillBytes})
+	out, err := histfile.Create(s.fs, s.newFile(meta).Path(), meta, s.table, histfile.WriterOptions{
+		Format: w.Format, SpillBytes: cmp.Or(s.spillBytes, sealSpillBytes), Uncached: w.Uncached})
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
 
@@ -29,7 +30,7 @@ type Store struct {
 	groups  *groups
 	totals  histfile.Totals // of cursors and point reads
 	views   sync.Pool       // of *[]byte: buffers of views
-	spare   sealMemory
+	spare   spanPool
 	// spillBytes is for histfile.Create. Tests set it to a small value.
 	spillBytes int
 	// maxListed is for findTargets. Tests set it to a small value.
@@ -254,6 +255,14 @@ func (s *Store) Windows() (first, last uint64) {
 		return begin.window, begin.window - 1
 	}
 	return begin.window, files[len(files)-1].Meta.LastWindow
+}
+
+// Unmerged returns the number of windows that follow the generations. Each still has its own file.
+func (s *Store) Unmerged() int {
+	files := s.snapshot()
+	return len(files) - sort.Search(len(files), func(i int) bool {
+		return files[i].Meta.Kind == KindWindow
+	})
 }
 
 // extent returns the current files and where they begin.

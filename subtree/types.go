@@ -33,9 +33,10 @@ type Window struct {
 	FirstSeq, LastSeq uint64
 	Format            Format
 	Plans             []PartitionPlan // used for partitions with 64 KiB or more for each store
+	Uncached          bool            // write the file past the system's cache
 	// Pace is called between steps of the work, and may wait. The bytes of all calls add up to
-	// about those of the records. It may be nil.
-	Pace func(bytes int)
+	// about those of the records. Its error ends the Seal. It may be nil.
+	Pace func(bytes int) error
 }
 
 // Generation says what Rewrite writes. The range of windows must cover whole files.
@@ -45,6 +46,7 @@ type Generation struct {
 	Plans                   []PartitionPlan // a partition without a plan gets one store
 	Format                  Format
 	WindowEnds              []uint64 // the last seq of each window; only Format2 needs them
+	Uncached                bool     // write the file past the system's cache
 }
 
 // PartitionPlan says how one partition is split into stores.

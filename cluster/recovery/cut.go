@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -75,6 +76,6 @@ func (r *recovery) copyWindow(to *subtree.Store, w fsm.Window) error {
 				}
 			}
 			parts++
-			return v.Parts[parts-1], nil
+			return bytes.Clone(v.Parts[parts-1]), nil
 		})
 }

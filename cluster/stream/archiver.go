@@ -216,27 +216,34 @@ func (a *archiver) seal(ctx context.Context, w fsm.Window) error {
 	}
 	c := a.h.tip.NewCursor(topic.NewMatcher(a.h.table, allTopics), w.FirstSeq)
 	defer c.Close()
-	var v tipstore.View
-	defer v.Release()
-	used := 0 // parts of v that next has returned
-	next := func() ([]byte, error) {
+	var views []*tipstore.View // they hold the window until it is written
+	defer func() {
+		for _, v := range views {
+			v.Release()
+		}
+	}()
+	var parts [][]byte // of the last view, not yet returned by next
+	next := func() (run []byte, err error) {
 		if !known { // only another node has the same bytes
 			return nil, &tipstore.GoneError{Wanted: w.FirstSeq, Oldest: w.LastSeq + 1}
 		}
-		for used == len(v.Parts) {
-			if err := c.Read(&v, tipstore.Limit{UpTo: w.LastSeq}); err != nil {
+		for len(parts) == 0 {
+			v := new(tipstore.View)
+			views = append(views, v)
+			all := tipstore.Limit{UpTo: w.LastSeq, Bytes: 1 << 30, Scan: 1 << 30, Archiving: true}
+			if err := c.Read(v, all); err != nil {
 				return nil, err
 			}
 			if v.Count == 0 && v.Scanned >= w.LastSeq {
 				return nil, fmt.Errorf("the tip ended before seq %d", w.LastSeq)
 			}
-			used = 0
+			parts = v.Parts
 		}
-		used++
-		return v.Parts[used-1], nil
+		run, parts = parts[0], parts[1:]
+		return run, nil
 	}
 	sw := subtree.Window{Number: w.Number, FirstSeq: w.FirstSeq, LastSeq: w.LastSeq,
-		Format: formatOf(layout.Aligned), Plans: plans}
-	sw.Pace = func(bytes int) { a.brake.wait(ctx, bytes) }
+		Format: formatOf(layout.Aligned), Plans: plans, Uncached: a.brake.swamped()}
+	sw.Pace = func(bytes int) error { return a.brake.wait(ctx, bytes) }
 	return a.h.store.Seal(sw, next)
 }

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/cantus-bus/cantus/internal/background"
@@ -19,13 +20,19 @@ const (
 	followFactor = 1.25 // bytes that are allowed in addition for each byte that arrives
 
 	// Shares of the backlog that a worker may have.
+	calmBacklog   = 0.625 // below this it gets the low priority again
 	followBacklog = 0.75  // from here on it follows, even before creepTime is over
-	urgentBacklog = 0.875 // from here on it is not slowed, and has the normal priority
+	urgentBacklog = 0.875 // from here on it has the normal priority, and follows much faster
+
+	urgentFactor = 8 // multiplies followFactor and maxCredit
 
 	quietTime  = 50 * time.Millisecond // after this time without messages nothing is slowed
 	brakePause = 4 * time.Millisecond
 	maxCredit  = 2 << 20 // bytes of work that can be saved up
 )
+
+// errUrgent ends work at a low priority, because a thread cannot get the normal one back.
+var errUrgent = errors.New("it needs the normal priority")
 
 // brake makes the archiver or the rewriter give way to publishers. It is not safe for concurrent
 // use.
@@ -36,7 +43,7 @@ type brake struct {
 
 	behind time.Time // since when work has been waiting; zero: none is
 	began  time.Time // when the current file was begun
-	low    bool      // it is written at a low priority
+	normal bool      // it is written at the normal priority
 
 	credit float64   // bytes of work that are allowed; negative: work has to wait
 	bytes  uint64    // what arrived returned last
@@ -44,24 +51,28 @@ type brake struct {
 	active time.Time // when bytes changed last
 }
 
-func (h *history) newBrake(backlog func() float64) brake {
+// newBrake returns a brake that is also released while blocks returns true.
+func (h *history) newBrake(backlog func() float64, blocks func() bool) brake {
 	return brake{
 		arrived: func() uint64 { return h.machine.Bytes() },
 		backlog: backlog,
-		hurried: func() bool { return h.hurried.Load() > 0 },
+		hurried: func() bool { return h.hurried.Load() > 0 || blocks() },
 	}
 }
 
-// do calls write, which writes one file, at the priority that the backlog allows.
+// do calls write, which writes one file, at the priority that the backlog allows. If write returns
+// errUrgent, do calls it again at the normal priority.
 func (b *brake) do(write func() error) error {
-	now := time.Now()
+	now, backlog := time.Now(), b.backlog()
 	if b.behind.IsZero() {
 		b.behind = now
 	}
-	b.began, b.low = now, !b.urgent()
-	b.bytes, b.at = b.arrived(), now
-	if b.low {
-		return background.Do(write)
+	b.began, b.bytes, b.at = now, b.arrived(), now
+	if b.normal = backlog >= urgentBacklog || b.normal && backlog >= calmBacklog; !b.normal {
+		if err := background.Do(write); !errors.Is(err, errUrgent) {
+			return err
+		}
+		b.normal = true
 	}
 	return write()
 }
@@ -69,14 +80,21 @@ func (b *brake) do(write func() error) error {
 // caughtUp notes that no work waits.
 func (b *brake) caughtUp() { b.behind = time.Time{} }
 
-func (b *brake) urgent() bool { return b.backlog() >= urgentBacklog }
+// swamped reports whether the work has long been far behind. Files are then written past the
+// system's cache. That takes less processor time, and so many would soon fill the cache anyway.
+func (b *brake) swamped() bool { return b.normal && time.Since(b.behind) >= creepTime }
 
-// wait accounts for work on a number of bytes, and waits until it is allowed or ctx ends.
-func (b *brake) wait(ctx context.Context, bytes int) {
+// wait accounts for work on a number of bytes, and waits until it is allowed or ctx ends. It
+// returns errUrgent if the work must begin again.
+func (b *brake) wait(ctx context.Context, bytes int) error {
 	b.credit -= float64(bytes)
 	for b.earn(); b.credit < 0 && pause.For(ctx, brakePause); {
 		b.earn()
 	}
+	if !b.normal && b.backlog() >= urgentBacklog {
+		return errUrgent
+	}
+	return nil
 }
 
 func (b *brake) earn() {
@@ -85,11 +103,15 @@ func (b *brake) earn() {
 		b.active = now
 	}
 	b.credit += creepRate * float64(1+now.Sub(b.began)/creepTime) * now.Sub(b.at).Seconds()
-	if now.Sub(b.behind) >= creepTime || backlog >= followBacklog {
-		b.credit += followFactor * float64(bytes-b.bytes)
+	factor := 1.0
+	if backlog >= urgentBacklog {
+		factor = urgentFactor
 	}
-	b.credit, b.bytes, b.at = min(b.credit, maxCredit), bytes, now
-	if now.Sub(b.active) >= quietTime || backlog >= urgentBacklog || b.hurried() {
+	if now.Sub(b.behind) >= creepTime || backlog >= followBacklog {
+		b.credit += factor * followFactor * float64(bytes-b.bytes)
+	}
+	b.credit, b.bytes, b.at = min(b.credit, factor*maxCredit), bytes, now
+	if now.Sub(b.active) >= quietTime || b.hurried() {
 		b.credit = 0
 	}
 }

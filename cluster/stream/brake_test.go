@@ -33,10 +33,12 @@ func TestBrake(t *testing.T) {
 		"behind for long": {rate: many, earlier: creepTime, want: 5 * time.Second},
 		"behind again": {rate: many, earlier: creepTime, caughtUp: true,
 			want: 12 * time.Second},
-		"far behind":        {rate: many, backlog: followBacklog, want: 5 * time.Second},
-		"urgent":            {rate: many, backlog: urgentBacklog},
-		"they stop":         {rate: few, until: time.Second, want: time.Second + quietTime},
-		"an operator waits": {rate: few, hurried: true},
+		"far behind": {rate: many, backlog: followBacklog, want: 5 * time.Second},
+		"urgent": {rate: many, backlog: urgentBacklog,
+			want: 20 * time.Second / (1 + 3*urgentFactor)},
+		"urgent, but only a few": {rate: 300, backlog: urgentBacklog, want: 15 * time.Second},
+		"they stop":              {rate: few, until: time.Second, want: time.Second + quietTime},
+		"an operator waits":      {rate: few, hurried: true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
@@ -55,16 +57,56 @@ func TestBrake(t *testing.T) {
 			_ = b.do(func() error {
 				time.Sleep(brakePause)
 				for range work / step {
-					b.wait(t.Context(), step)
+					must.Do(t, b.wait(t.Context(), step))
 				}
 				return nil
 			})
 			got := time.Since(began) - test.earlier
-			if (got-test.want).Abs() > 3*brakePause || b.low != (name != "urgent") {
-				t.Errorf("%s: the work takes %v, want %v; low: %t", name, got, test.want, b.low)
+			if (got - test.want).Abs() > 3*brakePause {
+				t.Errorf("%s: the work takes %v, want %v", name, got, test.want)
 			}
 		})
 	}
+}
+
+func TestBrakeChoosesThePriority(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		backlog := 0.0
+		b := brake{
+			backlog: func() float64 { return backlog },
+			hurried: func() bool { return true },
+			arrived: func() uint64 { return 0 },
+		}
+		for i, file := range []struct {
+			before, during float64 // the backlog
+			want           string
+		}{
+			{0, followBacklog, "low"},
+			{followBacklog, urgentBacklog, "low normal"},
+			{calmBacklog, 1, "uncached"},
+			{calmBacklog - 0.01, calmBacklog, "low"},
+			{followBacklog, followBacklog, "low"},
+			{urgentBacklog, 0, "uncached"},
+		} {
+			var got []string
+			backlog = file.before
+			must.Do(t, b.do(func() error {
+				switch backlog = file.during; {
+				case b.swamped():
+					got = append(got, "uncached")
+				case b.normal:
+					got = append(got, "normal")
+				default:
+					got = append(got, "low")
+				}
+				return b.wait(t.Context(), 1)
+			}))
+			if strings.Join(got, " ") != file.want {
+				t.Errorf("file %d is written as %q, want %q", i, got, file.want)
+			}
+			time.Sleep(creepTime / 2)
+		}
+	})
 }
 
 func TestPaceCountsTheTimeOfTheWork(t *testing.T) {
@@ -100,11 +142,12 @@ func TestUrgentRewriteBeginsAgainOnce(t *testing.T) {
 		must.Do(t, f.s.AwaitArchived(t.Context(), windows))
 	}
 	must.Do(t, f.Windows(1))
-	archive(100)
-	g := fsm.Generation{Number: 1, FirstWindow: 1, LastWindow: 100}
+	backlog := uint64(f.s.history.o.RewriteBacklog)
+	archive(backlog * 3 / 4)
+	g := fsm.Generation{Number: 1, FirstWindow: 1, LastWindow: backlog * 3 / 4}
 	must.Do(t, f.Command(1, record.KindPlan, fsm.PlanBody(g)))
 	must.Eventually(t, "the rewrite to begin", func() bool { return begun.Load() > 0 })
-	archive(100 + maxRewriteBacklog)
+	archive(backlog)
 	close(resume)
 	f.Settled(t)
 	if n := begun.Load(); n != 2 {

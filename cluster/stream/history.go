@@ -28,6 +28,9 @@ type HistoryOptions struct {
 
 	// RewriteRate limits how many bytes of records a second the rewriter reads. 0: no limit.
 	RewriteRate int64
+	// RewriteBacklog is how many windows may wait while the rewriter gives way to publishers.
+	// 0: RewriteBacklog(8).
+	RewriteBacklog int
 	// ScrubInterval is the time from the end of one scrub to the beginning of the next. A scrub
 	// reads and checks all files. ScrubRate limits how many bytes a second it reads. If either is
 	// 0, there are no scrubs.
@@ -44,6 +47,7 @@ func (o HistoryOptions) withDefaults() HistoryOptions {
 	if o.FS == nil {
 		o.FS = vfs.OS()
 	}
+	o.RewriteBacklog = cmp.Or(o.RewriteBacklog, RewriteBacklog(8))
 	o.RetryMin = cmp.Or(o.RetryMin, 100*time.Millisecond)
 	o.RetryMax = cmp.Or(o.RetryMax, max(o.RetryMin, 10*time.Second))
 	if o.Logger == nil {
@@ -103,7 +107,7 @@ func openHistory(o HistoryOptions, table *topic.Table, tip *tipstore.Store) (*hi
 		h:         h,
 		kick:      make(chan struct{}, 1),
 		ended:     make(chan struct{}),
-		brake:     h.newBrake(h.archiver.backlog),
+		brake:     h.newBrake(h.archiver.backlog, tip.Blocked),
 		ringBytes: float64(tip.Stats().RingBytes),
 		retry:     task.NewRetry(o.Logger, "archiving", o.RetryMin, o.RetryMax),
 	}
@@ -111,7 +115,7 @@ func openHistory(o HistoryOptions, table *topic.Table, tip *tipstore.Store) (*hi
 		h:     h,
 		kick:  make(chan struct{}, 1),
 		pace:  pace{rate: o.RewriteRate},
-		brake: h.newBrake(h.rewriter.backlog),
+		brake: h.newBrake(h.rewriter.backlog, func() bool { return false }),
 		retry: task.NewRetry(o.Logger, "rewriting into stores", o.RetryMin, o.RetryMax),
 	}
 	h.scrubber = scrubber{h: h, pace: pace{rate: o.ScrubRate}}

@@ -14,14 +14,13 @@ import (
 	"github.com/cantus-bus/cantus/subtree/plan"
 )
 
-// maxRewriteBacklog is how many windows may be archived while the rewriter is behind.
-const maxRewriteBacklog = 40
+// RewriteBacklog returns a HistoryOptions.RewriteBacklog for generations of so many windows. It is
+// a little more than the windows of a merge. So a node without time to spare skips the small
+// generations, and rewrites each window once instead of twice.
+func RewriteBacklog(planWindows int) int { return (mergeFan + 2) * planWindows }
 
-// These errors end the writing of a generation.
-var (
-	errSuperseded = errors.New("a newer plan covers it")
-	errUrgent     = errors.New("it needs the normal priority") // which a thread cannot get back
-)
+// errSuperseded ends the writing of a generation.
+var errSuperseded = errors.New("a newer plan covers it")
 
 // rewriter writes the files of the generations that are in force, one after the other. It compares
 // the generations of the state machine with the files in the folder to find what is missing, so it
@@ -31,7 +30,6 @@ type rewriter struct {
 	kick  chan struct{} // capacity 1: a plan came into force, or a window was archived
 	pace  pace
 	brake brake
-	since uint64 // the newest archived window when the rewriter fell behind
 	retry *task.Retry
 }
 
@@ -64,7 +62,7 @@ func (r *rewriter) writeMissing(ctx context.Context) (first error) {
 		if !r.missing(g) {
 			continue
 		}
-		err := r.writeBraked(ctx, g)
+		err := r.brake.do(func() error { return r.write(ctx, g) })
 		switch {
 		case err == nil:
 			r.h.log.Info("history rewritten into stores", "generation", g.Number, "windows",
@@ -78,21 +76,9 @@ func (r *rewriter) writeMissing(ctx context.Context) (first error) {
 	return first
 }
 
-// writeBraked calls write, and begins again if that becomes urgent.
-func (r *rewriter) writeBraked(ctx context.Context, g fsm.Generation) error {
-	if r.brake.behind.IsZero() {
-		_, r.since = r.h.store.Windows()
-	}
-	for {
-		if err := r.brake.do(func() error { return r.write(ctx, g) }); !errors.Is(err, errUrgent) {
-			return err
-		}
-	}
-}
-
+// backlog returns the windows that are not rewritten yet, as a share of what may wait.
 func (r *rewriter) backlog() float64 {
-	_, archived := r.h.store.Windows()
-	return (float64(archived) - float64(r.since)) / maxRewriteBacklog
+	return float64(r.h.store.Unmerged()) / float64(r.h.o.RewriteBacklog)
 }
 
 // missing reports whether the generation can be written and is not written yet.
@@ -127,7 +113,7 @@ func (r *rewriter) write(ctx context.Context, g fsm.Generation) error {
 		return fmt.Errorf("generation %d: %w", g.Number, err)
 	}
 	sg := subtree.Generation{Number: g.Number, FirstWindow: g.FirstWindow, LastWindow: g.LastWindow,
-		Plans: plans, Format: formatOf(g.Aligned)}
+		Plans: plans, Format: formatOf(g.Aligned), Uncached: r.brake.swamped()}
 	for n := g.FirstWindow; n <= g.LastWindow; n++ {
 		w, ok := r.h.machine.Window(n)
 		if !ok {
@@ -178,9 +164,8 @@ type limiter struct {
 // Wait implements subtree.Limiter.
 func (l *limiter) Wait(ctx context.Context, bytes int) error {
 	faults.Pass(faults.Split)
-	l.r.brake.wait(ctx, bytes)
-	if l.r.brake.low && l.r.brake.urgent() {
-		return errUrgent
+	if err := l.r.brake.wait(ctx, bytes); err != nil {
+		return err
 	}
 	if !l.r.inForce(l.g) {
 		return errSuperseded

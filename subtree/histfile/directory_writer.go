@@ -23,15 +23,6 @@ type topicWriter struct {
 	runs              []byte
 }
 
-// StoreOf returns the store of a topic of the open partition. The caller must add a record of it.
-func (w *Writer) StoreOf(id topic.ID) (uint32, error) {
-	t, err := w.topic(id)
-	if err != nil {
-		return 0, err
-	}
-	return t.store, nil
-}
-
 // topic returns the directory entry of a topic. When it sees a topic for the first time, it creates
 // the entry and assigns the topic to a store.
 func (w *Writer) topic(id topic.ID) (*topicWriter, error) {

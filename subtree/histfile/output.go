@@ -24,15 +24,14 @@ func newOutput(f vfs.File) output {
 	return output{f: f, hash: sha256.New(), buf: make([]byte, 0, writeBuffer)}
 }
 
+// write passes b to the file in whole buffers, as vfs.File.Uncached needs it.
 func (w *output) write(b []byte) error {
 	w.hash.Write(b)
 	w.off += uint64(len(b))
-	if len(w.buf)+len(b) > cap(w.buf) {
+	for len(w.buf)+len(b) >= writeBuffer {
+		room := writeBuffer - len(w.buf)
+		w.buf, b = append(w.buf, b[:room]...), b[room:]
 		if err := w.flush(); err != nil {
-			return err
-		}
-		if len(b) >= cap(w.buf) {
-			_, err := w.f.Write(b)
 			return err
 		}
 	}

@@ -1,12 +1,20 @@
 package histfile
 
 import (
+	"slices"
+	"sync"
+
 	"github.com/cantus-bus/cantus/internal/vfs"
 )
 
 // defaultSpillBytes bounds the compressed blocks that a Writer keeps in memory until their turn in
 // the file.
 const defaultSpillBytes = 8 << 20
+
+const pieceBytes = 256 << 10
+
+// pieces holds the memory of spills, as *[pieceBytes]byte.
+var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
 
 // spill keeps the finished blocks of a partition with several stores until all of its messages were
 // added: the blocks of the stores are finished in turns, but stand one store after the other in the
@@ -20,20 +28,40 @@ type spill struct {
 	limit int
 	f     vfs.File // nil: there is no file
 	size  uint64   // of the file
-	mem   []byte
+	mem   []*[pieceBytes]byte
+	used  int // bytes in mem
 	out   []byte
 }
 
 // put keeps a block and returns its position.
 func (s *spill) put(b []byte) (uint64, error) {
-	if len(s.mem)+len(b) > s.limit && len(s.mem) > 0 {
+	if s.used+len(b) > s.limit && s.used > 0 {
 		if err := s.flush(); err != nil {
 			return 0, err
 		}
 	}
-	at := s.size + uint64(len(s.mem))
-	s.mem = append(s.mem, b...)
+	at := s.size + uint64(s.used)
+	for len(b) > 0 {
+		if s.used == len(s.mem)*pieceBytes {
+			s.mem = append(s.mem, pieces.Get().(*[pieceBytes]byte))
+		}
+		n := copy(s.from(s.used), b)
+		b, s.used = b[n:], s.used+n
+	}
 	return at, nil
+}
+
+// from returns the bytes from an offset in mem to the end of their piece.
+func (s *spill) from(at int) []byte { return s.mem[at/pieceBytes][at%pieceBytes:] }
+
+// writeMem calls write with the bytes in mem, in order.
+func (s *spill) writeMem(write func([]byte) error) error {
+	for at := 0; at < s.used; at += pieceBytes {
+		if err := write(s.from(at)[:min(pieceBytes, s.used-at)]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *spill) flush() error {
@@ -44,25 +72,29 @@ func (s *spill) flush() error {
 		}
 		s.f = f
 	}
-	if _, err := s.f.Write(s.mem); err != nil {
+	err := s.writeMem(func(b []byte) error {
+		_, err := s.f.Write(b)
 		return err
-	}
-	s.size += uint64(len(s.mem))
-	s.mem = s.mem[:0]
-	return nil
+	})
+	s.size, s.used = s.size+uint64(s.used), 0
+	return err
 }
 
 // get returns a block, which is valid until the next call.
 func (s *spill) get(at uint64, size uint32) ([]byte, error) {
-	if at >= s.size {
-		return s.mem[at-s.size:][:size], nil
+	s.out = slices.Grow(s.out[:0], int(size))[:size]
+	if at < s.size {
+		_, err := s.f.ReadAt(s.out, int64(at))
+		return s.out, err
 	}
-	if cap(s.out) < int(size) {
-		s.out = make([]byte, max(int(size), blockBytes))
+	first := int(at - s.size)
+	if b := s.from(first); len(b) >= int(size) {
+		return b[:size], nil
 	}
-	b := s.out[:size]
-	_, err := s.f.ReadAt(b, int64(at))
-	return b, err
+	for n := 0; n < len(s.out); {
+		n += copy(s.out[n:], s.from(first+n))
+	}
+	return s.out, nil
 }
 
 // copyTo calls write with all bytes that were put, in order.
@@ -76,18 +108,15 @@ func (s *spill) copyTo(write func([]byte) error) error {
 			return err
 		}
 	}
-	return write(s.mem)
+	return s.writeMem(write)
 }
 
-// reset removes all blocks.
+// reset removes all blocks, and gives up the memory and the file.
 func (s *spill) reset() {
-	s.mem = s.mem[:0]
-	s.size = 0
-	s.close()
-}
-
-// close removes the file.
-func (s *spill) close() {
+	for _, piece := range s.mem {
+		pieces.Put(piece)
+	}
+	s.mem, s.used, s.size = nil, 0, 0
 	if s.f != nil {
 		_ = s.f.Close()
 		_ = s.fs.Remove(s.path)

@@ -31,6 +31,8 @@ type WriterOptions struct {
 	// Copied is called with the stored bytes of blocks that were copied, from another file or
 	// from the spill. Its error ends the writing. It may be nil.
 	Copied func(bytes int) error
+	// Uncached writes the file past the system's cache. See vfs.File.
+	Uncached bool
 }
 
 // Writer writes one file under a temporary name: the final path with vfs.TempSuffix. For each
@@ -54,7 +56,7 @@ type Writer struct {
 	node   topic.ID
 	split  Splitter // nil: one store
 	stores []sectionWriter
-	direct bool // blocks are finished in their order in the file, and need no spill
+	direct bool // there is one store, so its blocks need no spill
 	spill  spill
 	codec  blockCodec
 
@@ -72,6 +74,9 @@ func Create(fsys vfs.FS, path string, m Meta, t *topic.Table, o WriterOptions) (
 	f, err := fsys.Create(path + vfs.TempSuffix)
 	if err != nil {
 		return nil, err
+	}
+	if o.Uncached {
+		f.Uncached()
 	}
 	if o.Copied == nil {
 		o.Copied = func(int) error { return nil }
@@ -167,9 +172,9 @@ func (w *Writer) Abort() {
 }
 
 func (w *Writer) closeSpills() {
-	w.spill.close()
-	w.partitionRows.close()
-	w.sectionRows.close()
+	w.spill.reset()
+	w.partitionRows.reset()
+	w.sectionRows.reset()
 }
 
 // Partitions returns the number of partitions that were written.
@@ -191,19 +196,6 @@ func (w *Writer) BeginPartition(node topic.ID, s Splitter) error {
 	}
 	w.topics = w.topics[:0]
 	w.spill.reset()
-	return nil
-}
-
-// BeginStore announces all records of one store, which follows those that have records already. If
-// it is called for one store of a partition, it must be called for each. Then seqs need to ascend
-// only within a store, and blocks go right to the file.
-func (w *Writer) BeginStore() error {
-	w.direct = true
-	for i := range w.stores {
-		if err := w.endBlock(&w.stores[i]); err != nil {
-			return err
-		}
-	}
 	return nil
 }
 

@@ -1,9 +1,12 @@
 package histfile
 
 import (
+	"bytes"
 	"fmt"
+	"math/rand"
 	"testing"
 
+	"github.com/cantus-bus/cantus/internal/must"
 	"github.com/cantus-bus/cantus/internal/vfs"
 )
 
@@ -33,8 +36,8 @@ func TestSpillIsBounded(t *testing.T) {
 	var places []uint64
 	for i := range 100 {
 		at, err := s.put([]byte(fmt.Sprintf("%300d", i)))
-		if err != nil || len(s.mem) > 1000 {
-			t.Fatalf("%v, %d bytes in memory", err, len(s.mem))
+		if err != nil || s.used > 1000 {
+			t.Fatalf("%v, %d bytes in memory", err, s.used)
 		}
 		places = append(places, at)
 	}
@@ -43,8 +46,39 @@ func TestSpillIsBounded(t *testing.T) {
 			t.Fatalf("block %d: %q, %v", i, b, err)
 		}
 	}
-	s.close()
+	s.reset()
 	if names, _ := fs.List("d"); len(names) > 0 {
 		t.Error("the spill file stays:", names)
+	}
+}
+
+// TestSpillAcrossPieces compares a spill with a list, for blocks that cross pieces of its memory.
+func TestSpillAcrossPieces(t *testing.T) {
+	fs, r := vfs.NewMem(), rand.New(rand.NewSource(1))
+	must.Do(t, fs.MkdirAll("d"))
+	s := spill{fs: fs, path: "d/x", limit: 4 * pieceBytes}
+	defer s.reset()
+	var all []byte
+	var ends []uint64
+	for _, size := range []int{pieceBytes, 1, pieceBytes - 2, 2, 5*pieceBytes + 1, 7, pieceBytes} {
+		b := make([]byte, size)
+		r.Read(b)
+		if at, err := s.put(b); err != nil || at != uint64(len(all)) {
+			t.Fatalf("a block is at %d, want %d: %v", at, len(all), err)
+		}
+		all = append(all, b...)
+		ends = append(ends, uint64(len(all)))
+		at := uint64(0)
+		for _, end := range ends {
+			if got, err := s.get(at, uint32(end-at)); err != nil || !bytes.Equal(got, all[at:end]) {
+				t.Fatalf("the block from %d to %d has changed: %v", at, end, err)
+			}
+			at = end
+		}
+		var got []byte
+		must.Do(t, s.copyTo(func(b []byte) error { got = append(got, b...); return nil }))
+		if !bytes.Equal(got, all) {
+			t.Fatalf("copyTo has other bytes: %d, want %d", len(got), len(all))
+		}
 	}
 }
