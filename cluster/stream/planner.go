@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/cantus-bus/cantus/fsm"
+	"github.com/cantus-bus/cantus/internal/background"
 	"github.com/cantus-bus/cantus/internal/topic"
 	"github.com/cantus-bus/cantus/subtree"
 	"github.com/cantus-bus/cantus/subtree/plan"
@@ -27,7 +28,8 @@ const (
 // NextPlan returns the generation to commit next, or false if there is nothing to plan. The
 // generation covers the archived windows up to number upTo that no generation covers yet, if there
 // are at least minWindows of them; for the first generation, sealed windows count too. Otherwise it
-// merges generations, if that is due. The stream must keep history.
+// merges generations, if that is due. It works at a low priority, except during Hurry. The stream
+// must keep history.
 func (s *Stream) NextPlan(o plan.Options,
 	minWindows, upTo uint64) (g fsm.Generation, ok bool, err error) {
 	gs, windows := s.machine.Generations(), s.machine.Windows()
@@ -54,7 +56,15 @@ func (s *Stream) NextPlan(o plan.Options,
 	p := planner{store: s.history.store, table: s.table, opts: o}
 	g = fsm.Generation{Number: s.machine.NextGeneration(), FirstWindow: w.first, LastWindow: w.last,
 		Aligned: s.machine.Aligns()}
-	g.Plans, err = p.plan(w, previous)
+	compute := func() (err error) {
+		g.Plans, err = p.plan(w, previous)
+		return err
+	}
+	if s.history.hurried.Load() > 0 {
+		err = compute()
+	} else {
+		err = background.Do(compute)
+	}
 	return g, true, err
 }
 

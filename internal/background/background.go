@@ -11,11 +11,11 @@ import (
 var enabled atomic.Bool
 
 // Enable makes Do use a low priority in this process. A thread that waits for the processor counts
-// as running, so Go would let others wait for it. Therefore Enable raises GOMAXPROCS by two, for
-// two calls of Do at a time, unless the environment sets it.
+// as running, so Go would let others wait for it. Therefore Enable raises GOMAXPROCS by three, for
+// three calls of Do at a time, unless the environment sets it.
 func Enable() {
 	if !enabled.Swap(true) && os.Getenv("GOMAXPROCS") == "" {
-		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 2)
+		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 3)
 	}
 }
 
