@@ -209,3 +209,23 @@ func TestPaceEndsASealAtAnyStep(t *testing.T) {
 		}
 	}
 }
+
+func TestSealWritesSplitPartitionsInSteps(t *testing.T) {
+	fs := vfs.NewMem()
+	st, s := splitWindows(t, fs, Format2)
+	w := s.fillWindow(t, rand.New(rand.NewSource(1)), 12_000)
+	writes, inARow := 0, 0
+	w.Format, w.Plans = Format2, s.planned(threeStores)
+	w.Pace = func(int) error { writes, inARow = writes+inARow, 0; return nil }
+	fs.SetHook(func(op vfs.Op, name string) error {
+		if op == vfs.OpWrite && strings.HasSuffix(name, ".cnts"+vfs.TempSuffix) {
+			if inARow++; inARow > 2 {
+				return errors.New("three writes without a call of Pace")
+			}
+		}
+		return nil
+	})
+	if mustSeal(t, st, s, w); writes < 4 {
+		t.Errorf("only %d writes", writes)
+	}
+}

@@ -48,7 +48,8 @@ func (s *Store) seal(w Window, next func() ([]byte, error)) error {
 		LastSeq:     w.LastSeq,
 	}
 	out, err := histfile.Create(s.fs, s.newFile(meta).Path(), meta, s.table, histfile.WriterOptions{
-		Format: w.Format, SpillBytes: cmp.Or(s.spillBytes, sealSpillBytes), Uncached: w.Uncached})
+		Format: w.Format, SpillBytes: cmp.Or(s.spillBytes, sealSpillBytes), Uncached: w.Uncached,
+		Copied: records.unspilled})
 	if err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 
@@ -257,12 +256,15 @@ func (s *Store) Windows() (first, last uint64) {
 	return begin.window, files[len(files)-1].Meta.LastWindow
 }
 
-// Unmerged returns the number of windows that follow the generations. Each still has its own file.
-func (s *Store) Unmerged() int {
-	files := s.snapshot()
-	return len(files) - sort.Search(len(files), func(i int) bool {
-		return files[i].Meta.Kind == KindWindow
-	})
+// Unmerged returns the number of windows after the newest generation. Each still has its own file.
+func (s *Store) Unmerged() (n int) {
+	for _, f := range slices.Backward(s.snapshot()) {
+		if f.Meta.Kind != KindWindow {
+			break
+		}
+		n++
+	}
+	return n
 }
 
 // extent returns the current files and where they begin.

@@ -100,7 +100,7 @@ func (x *windowRecords) add(run []byte) error {
 		}
 		open.to, rest = uint32(len(run)-len(after)), after
 		x.times.Add(x.next, rec.Time())
-		if err := x.worked(len(rec) / 8); err != nil {
+		if err := x.worked(len(rec) * collectShare / 8); err != nil {
 			return err
 		}
 	}
@@ -114,7 +114,21 @@ func (x *windowRecords) addSpan(s span) {
 	}
 }
 
-// worked counts work for Pace. Collecting is about an eighth of it.
+// The shares of the work on a record, in eighths of its bytes. A block that has waited for its turn
+// is written later, which is then counted apart.
+const (
+	collectShare = 1
+	writeShare   = 7
+	unspillShare = 2
+)
+
+// unspilled calls Pace for each block that has waited, because all of them are written in a row.
+func (x *windowRecords) unspilled(bytes int) error {
+	x.work += bytes * unspillShare / 8
+	return x.pace()
+}
+
+// worked counts work for Pace.
 func (x *windowRecords) worked(bytes int) error {
 	if x.work += bytes; x.work < paceBytes {
 		return nil
@@ -173,13 +187,17 @@ func (x *windowRecords) writePartition(out *histfile.Writer, node topic.ID, plan
 	if plan != nil && bytesOf(spans) < plan.Stores()*splitBytes {
 		plan = nil
 	}
+	share := writeShare
+	if plan != nil {
+		share -= unspillShare / 2 // blocks have about half of the bytes
+	}
 	if err := out.BeginPartition(node, plan); err != nil {
 		return err
 	}
 	for batch := range slices.Chunk(spans, 64) {
 		x.touch(batch)
 		for _, s := range batch {
-			if err := x.writeRecords(out, x.runs[s.run][s.from:s.to]); err != nil {
+			if err := x.writeRecords(out, x.runs[s.run][s.from:s.to], share); err != nil {
 				return err
 			}
 		}
@@ -187,13 +205,13 @@ func (x *windowRecords) writePartition(out *histfile.Writer, node topic.ID, plan
 	return out.EndPartition()
 }
 
-func (x *windowRecords) writeRecords(out *histfile.Writer, records []byte) error {
+func (x *windowRecords) writeRecords(out *histfile.Writer, records []byte, share int) error {
 	for len(records) > 0 {
 		size := record.Scan(records)
 		if err := out.Add(records[:size]); err != nil {
 			return err
 		}
-		if err := x.worked(size * 7 / 8); err != nil {
+		if err := x.worked(size * share / 8); err != nil {
 			return err
 		}
 		records = records[size:]

@@ -23,6 +23,7 @@ const (
 // DESIGN.md.
 type chunk struct {
 	state atomic.Uint64
+	kept  atomic.Int32  // pins for Limit.Archiving; each was one in state before
 	end   atomic.Uint32 // bytes in use; changes only while this is the newest chunk
 	mem   []byte
 
@@ -70,7 +71,8 @@ func (c *chunk) renumber(from, to uint64) {
 	c.state.Add((to - from) << pinBits)
 }
 
-func (c *chunk) pinned() bool { return c.state.Load()&pinMask != 0 }
+// pinned loads state first, because a pin is added to kept before it leaves state.
+func (c *chunk) pinned() bool { return c.state.Load()&pinMask != 0 || c.kept.Load() != 0 }
 
 // begin makes the chunk part number of the stream. The chunk must have neither a number nor pins.
 // Only the writer calls it.

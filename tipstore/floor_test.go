@@ -1,6 +1,9 @@
 package tipstore
 
-import "testing"
+import (
+	"bytes"
+	"testing"
+)
 
 // floorWriter returns a writer and a function that appends a message which fills a whole chunk.
 func floorWriter(t *testing.T) (w *writer, fill func()) {
@@ -94,22 +97,34 @@ func TestArchivingTakesNoSpareChunks(t *testing.T) {
 	for range 3 * MinChunks {
 		fill()
 	}
-	copies := func(r *reader, l Limit) bool {
+	read := func(next uint64, l Limit) *View {
+		r := w.newReader(next, "**")
 		if err := w.read(r, l); err != nil {
 			t.Fatal(err)
 		}
-		return len(r.view.pins) == 0
+		return r.view
 	}
-	archiver, other := w.newReader(1, "**"), w.newReader(2*MinChunks+1, "**")
-	defer other.view.Release()
-	if copies(archiver, Limit{Count: 2 * MinChunks, Archiving: true}) {
-		t.Error("the archiver has got a copy")
+	archiver := read(1, Limit{Count: 2 * MinChunks, Archiving: true})
+	reader := read(1, Limit{Count: MinChunks})
+	if n := w.store.Stats().Copied; n != 0 {
+		t.Errorf("%d reads have got a copy", n)
 	}
-	if copies(other, Limit{}) {
-		t.Error("a reader has got a copy because of the archiver")
+	if read(MinChunks+1, Limit{Count: 1}); w.store.Stats().Copied != 1 {
+		t.Error("readers have pinned more than the spare chunks")
 	}
-	archiver.view.Release()
-	if !copies(w.newReader(1, "**"), Limit{Count: 1}) {
-		t.Error("a reader has pinned more than the spare chunks")
+	reader.Release()
+
+	// The bytes stay even if the floor does not.
+	want := bytes.Join(archiver.Parts, nil)
+	w.store.SetFloor(NoFloor)
+	for range 6 * MinChunks {
+		fill()
+	}
+	if !bytes.Equal(bytes.Join(archiver.Parts, nil), want) {
+		t.Error("the archiver's bytes have changed")
+	}
+	archiver.Release()
+	if fill(); len(w.store.ring.parked) > 0 {
+		t.Errorf("%d chunks are still parked", len(w.store.ring.parked))
 	}
 }

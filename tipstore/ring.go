@@ -48,7 +48,6 @@ type ring struct {
 
 	mapped      atomic.Int64 // all chunks, including spare ones
 	pinnedCount atomic.Int64 // distinct chunks that are pinned now
-	exempt      atomic.Int64 // those among them that are pinned for Limit.Archiving
 	maxPinned   int64        // Options.SpareChunks
 }
 

@@ -12,10 +12,10 @@ type View struct {
 
 	ring   *ring
 	pins   []pinned
-	exempt int64  // pins that are counted in ring.exempt
-	buf    []byte // holds the records if they were copied
-	last   part   // the last element of Parts, which may still grow
-	holder Holder // keeps borrowed bytes valid
+	kept   []*chunk // pins for Limit.Archiving
+	buf    []byte   // holds the records if they were copied
+	last   part     // the last element of Parts, which may still grow
+	holder Holder   // keeps borrowed bytes valid
 }
 
 // Holder keeps bytes valid until Release.
@@ -59,10 +59,10 @@ func (v *View) Release() {
 	for _, p := range v.pins {
 		v.ring.unpin(p.chunk)
 	}
-	if v.exempt > 0 {
-		v.ring.exempt.Add(-v.exempt)
-		v.exempt = 0
+	for _, c := range v.kept {
+		c.kept.Add(-1)
 	}
+	v.kept = nil
 	clear(v.pins)
 	v.pins = v.pins[:0]
 	clear(v.Parts)
@@ -125,11 +125,15 @@ func (v *View) finish(archiving bool) (copied bool) {
 		v.pins = v.pins[:n-1]
 	}
 	if archiving {
-		v.exempt = int64(len(v.pins))
-		v.ring.exempt.Add(v.exempt)
+		for _, p := range v.pins {
+			p.chunk.kept.Add(1)
+			v.kept = append(v.kept, p.chunk)
+			v.ring.unpin(p.chunk)
+		}
+		v.pins = v.pins[:0]
 		return false
 	}
-	if v.Count > 0 && v.ring.pinnedCount.Load()-v.ring.exempt.Load() <= v.ring.maxPinned {
+	if v.Count > 0 && v.ring.pinnedCount.Load() <= v.ring.maxPinned {
 		return false
 	}
 	copied = v.Count > 0

@@ -9,10 +9,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/cantus-bus/cantus/cluster/feed"
 	"github.com/cantus-bus/cantus/fsm"
 	"github.com/cantus-bus/cantus/internal/must"
 	"github.com/cantus-bus/cantus/internal/record"
 	"github.com/cantus-bus/cantus/internal/vfs"
+	"github.com/cantus-bus/cantus/tipstore"
 )
 
 func TestBrake(t *testing.T) {
@@ -152,5 +154,46 @@ func TestUrgentRewriteBeginsAgainOnce(t *testing.T) {
 	f.Settled(t)
 	if n := begun.Load(); n != 2 {
 		t.Errorf("the rewrite began %d times, want 2", n)
+	}
+}
+
+// TestSealThatFillsTheTip holds up the first Seal until Apply waits for it.
+func TestSealThatFillsTheTip(t *testing.T) {
+	fs := vfs.NewMem()
+	o := historyOptions(fs)
+	o.Tip = tipstore.Options{SizeBytes: 2 << 20, ChunkBytes: 64 << 10}
+	s, err := New(o)
+	must.Do(t, err)
+	f := &feeder{Feeder: feed.Feeder{Stream: s}, s: s}
+	defer f.Close(t)
+	h := s.history
+	var begun atomic.Int32
+	var hurried atomic.Bool
+	fs.SetHook(func(op vfs.Op, name string) error {
+		first := strings.HasPrefix(filepath.Base(name), "w-1.")
+		if op == vfs.OpCreate && first && begun.Add(1) == 1 {
+			for !h.tip.Blocked() {
+				time.Sleep(time.Millisecond)
+			}
+			hurried.Store(h.archiver.brake.hurried() && !h.rewriter.brake.hurried())
+		}
+		return nil
+	})
+	must.Do(t, f.Windows(1<<20))
+	for LastWindow(s.Machine()).Number < 8 {
+		must.Do(t, f.Publish(1, make([]byte, 30_000), "a/b"))
+		if LastWindow(s.Machine()).Number == 1 {
+			must.Eventually(t, "the Seal to begin", func() bool { return begun.Load() > 0 })
+		}
+	}
+	must.Do(t, s.AwaitArchived(t.Context(), 8))
+	if n := begun.Load(); n != 2 || !hurried.Load() {
+		t.Errorf("the Seal began %d times, want 2; only the archiver was hurried: %t", n,
+			hurried.Load())
+	}
+	must.Do(t, f.Publish(1, make([]byte, 60_000), "a/b"))
+	if st := h.tip.Stats(); st.Copied > 0 || st.SpareChunks > 16 {
+		t.Errorf("the archiver has copied %d times, and left %d chunks beside the ring", st.Copied,
+			st.SpareChunks)
 	}
 }

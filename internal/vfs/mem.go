@@ -366,7 +366,8 @@ func (f *memFile) Size() (int64, error) {
 	return int64(len(f.n.data)), f.check()
 }
 
-// Prefetch implements File. It does nothing.
+// Uncached implements File. It does nothing.
 func (f *memFile) Uncached() {}
 
+// Prefetch implements File. It does nothing.
 func (f *memFile) Prefetch(int64, int64) {}

@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"errors"
 	"path/filepath"
 	"testing"
 	"unsafe"
@@ -48,5 +49,20 @@ func TestLargeWritesPassTheCache(t *testing.T) {
 	must.Do(t, err)
 	if isCached(t, created.(*osOutput).osFile) {
 		t.Error("the created file is in the cache")
+	}
+}
+
+func TestCloseClosesBothHandles(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "file")
+	edited, err := osFS{}.Edit(path)
+	must.Do(t, err)
+	created, err := osFS{}.Create(path)
+	must.Do(t, err)
+	created.Uncached()
+	must.Do(t, errors.Join(edited.Close(), created.Close()))
+	for _, d := range []direct{edited.(osEditable).direct, created.(*osOutput).direct} {
+		if d.f != nil && d.close() == nil {
+			t.Error("the second handle was still open")
+		}
 	}
 }

@@ -25,8 +25,8 @@ type WriterOptions struct {
 	Format Format
 	// WindowEnds are the last seqs of the windows of a generation, in order. Format2 needs them.
 	WindowEnds []uint64
-	// SpillBytes bounds the compressed blocks that wait in memory, and each kind of rows of the
-	// footer. 0 means 8 MiB.
+	// SpillBytes bounds the compressed blocks that wait in memory. 0 means 8 MiB. Each kind of rows
+	// of the footer has the same bound, but at most 8 MiB.
 	SpillBytes int
 	// Copied is called with the stored bytes of blocks that were copied, from another file or
 	// from the spill. Its error ends the writing. It may be nil.
@@ -82,8 +82,8 @@ func Create(fsys vfs.FS, path string, m Meta, t *topic.Table, o WriterOptions) (
 		o.Copied = func(int) error { return nil }
 	}
 	spillBytes := cmp.Or(o.SpillBytes, defaultSpillBytes)
-	newSpill := func(suffix string) spill {
-		return spill{fs: fsys, path: path + suffix + vfs.TempSuffix, limit: spillBytes}
+	newSpill := func(suffix string, limit int) spill {
+		return spill{fs: fsys, path: path + suffix + vfs.TempSuffix, limit: limit}
 	}
 	w := &Writer{
 		fs:            fsys,
@@ -91,9 +91,9 @@ func Create(fsys vfs.FS, path string, m Meta, t *topic.Table, o WriterOptions) (
 		out:           newOutput(f),
 		meta:          m,
 		table:         t,
-		spill:         newSpill(".spill"),
-		partitionRows: newSpill(".partitions"),
-		sectionRows:   newSpill(".sections"),
+		spill:         newSpill(".spill", spillBytes),
+		partitionRows: newSpill(".partitions", min(spillBytes, defaultSpillBytes)),
+		sectionRows:   newSpill(".sections", min(spillBytes, defaultSpillBytes)),
 		byTopic:       make([]uint32, t.Nodes()),
 		o:             o,
 		reader:        Reader{Op: "rewrite", Cache: NewCache(0)},
