@@ -71,7 +71,7 @@ type Cursor struct {
 	pos      uint64
 	posSeq   uint64
 	scanned  uint64
-	reported uint64 // Scanned of the last read
+	reported uint64 // Scanned of the last read; at most scanned, which may pass UpTo
 
 	merge  *merge // the current round; nil if there is none
 	scanTo uint64 // a linear scan was chosen for the records up to this seq
@@ -165,11 +165,11 @@ func (r *read) run() error {
 	return nil
 }
 
-// checkGone returns a *GoneError if records after scanned have left the ring, which begins with
+// checkGone returns a *GoneError if records after Position have left the ring, which begins with
 // tailSeq.
 func (c *Cursor) checkGone(tailSeq uint64) error {
-	if c.scanned+1 < tailSeq {
-		return &GoneError{Wanted: c.scanned + 1, Oldest: tailSeq}
+	if c.reported+1 < tailSeq {
+		return &GoneError{Wanted: c.reported + 1, Oldest: tailSeq}
 	}
 	return nil
 }

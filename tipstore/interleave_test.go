@@ -222,3 +222,23 @@ func TestGapFreesEverything(t *testing.T) {
 		t.Fatalf("%d blocks in use for one record", st.Blocks-st.FreeBlocks)
 	}
 }
+
+// TestGoneAfterUpTo reads up to a seq, while the merge finds that there is no match after it
+// either. A GoneError must still follow from the position that the caller knows.
+func TestGoneAfterUpTo(t *testing.T) {
+	for _, chunks := range []int{3, 9} { // the tail stays below the merge's end, or passes it
+		w := newWriter(t, Options{ChunkBytes: minChunkBytes, SizeBytes: 6 * minChunkBytes})
+		w.store.MergeAlways(true)
+		other := func(int) string { return "b/x" }
+		w.appendChunks(5, other)
+		r := w.newReader(1, "a/x")
+		if err := w.read(r, Limit{UpTo: 1}); err != nil {
+			t.Fatal(err)
+		}
+		w.appendChunks(chunks, other)
+		var gone *GoneError
+		if err := w.read(r, Limit{}); !errors.As(err, &gone) {
+			t.Errorf("%d chunks later: %v; want a GoneError for seq 2", chunks, err)
+		}
+	}
+}
