@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cantus-bus/cantus/internal/bubble"
 	"github.com/cantus-bus/cantus/internal/must"
 	"github.com/cantus-bus/cantus/internal/vfs"
 	"github.com/cantus-bus/cantus/internal/wire"
@@ -137,9 +138,13 @@ func (f *fixture) pushOut() {
 // TestProgressThroughHistory checks a subscription that reads a long part of history without
 // matches. It gets marks on the way, never after a match that is still to come, and CAUGHT_UP once.
 // A client can resume at each mark.
-func TestProgressThroughHistory(t *testing.T) {
-	f := start(t, overHistory, func(s *setup) {
-		s.options.Progress, s.window = time.Nanosecond, 10<<10
+func TestProgressThroughHistory(t *testing.T) { bubble.Test(t, t.Name(), progressThroughHistory) }
+
+func progressThroughHistory(t *testing.T) {
+	disk := vfs.NewMem()
+	f := start(t, piped, overHistory, func(s *setup) {
+		s.stream.History.FS, s.window = disk, 10<<10
+		s.options.Progress, s.options.Heartbeat = 20*time.Millisecond, time.Hour
 	})
 	var matches []uint64
 	for i := range 600 { // each a window of its own
@@ -149,6 +154,12 @@ func TestProgressThroughHistory(t *testing.T) {
 		}
 	}
 	f.archived()
+	disk.SetHook(func(op vfs.Op, _ string) error { // so that each read takes longer than a tick
+		if op == vfs.OpOpen {
+			time.Sleep(time.Millisecond)
+		}
+		return nil
+	})
 	head := f.head()
 	for _, filter := range []string{"rare/topic", "rare/**", "never/**"} {
 		p := f.connect()
