@@ -114,15 +114,14 @@ func (x *windowRecords) addSpan(s span) {
 	}
 }
 
-// The shares of the work on a record, in eighths of its bytes. A block that has waited for its turn
-// is written later, which is then counted apart.
+// Each step of a Seal reports a share of its bytes to Pace. The shares are in eighths.
 const (
-	collectShare = 1
-	writeShare   = 7
-	unspillShare = 2
+	collectShare = 1 // checking a record
+	writeShare   = 7 // compressing and writing it
+	unspillShare = 2 // writing a compressed block that has waited in the spill
 )
 
-// unspilled calls Pace for each block that has waited, because all of them are written in a row.
+// unspilled calls Pace after each block from the spill, because these are written in a row.
 func (x *windowRecords) unspilled(bytes int) error {
 	x.work += bytes * unspillShare / 8
 	return x.pace()

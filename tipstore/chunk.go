@@ -23,7 +23,7 @@ const (
 // DESIGN.md.
 type chunk struct {
 	state atomic.Uint64
-	kept  atomic.Int32  // pins for Limit.Archiving; each was one in state before
+	kept  atomic.Int32  // pins for Limit.Archiving, which state does not count
 	end   atomic.Uint32 // bytes in use; changes only while this is the newest chunk
 	mem   []byte
 

@@ -114,7 +114,7 @@ func (w *Writer) addBlocks(s *sectionWriter, f *File, rows []blockRow) error {
 		s.messages += uint64(rows[i].count)
 		s.bytes += uint64(rows[i].raw)
 	}
-	if w.direct {
+	if w.oneStore() {
 		return w.copyBlocks(f, s.rows[first:])
 	}
 	s.copies = append(s.copies, blockRange{f, first, len(s.rows)})

@@ -11,6 +11,7 @@ import (
 // the file.
 const defaultSpillBytes = 8 << 20
 
+// pieceBytes is the size of the pieces in which a spill takes memory.
 const pieceBytes = 256 << 10
 
 // pieces holds the memory of spills, as *[pieceBytes]byte.

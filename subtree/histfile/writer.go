@@ -56,7 +56,6 @@ type Writer struct {
 	node   topic.ID
 	split  Splitter // nil: one store
 	stores []sectionWriter
-	direct bool // there is one store, so its blocks need no spill
 	spill  spill
 	codec  blockCodec
 
@@ -189,7 +188,7 @@ func (w *Writer) BeginPartition(node topic.ID, s Splitter) error {
 	if n < 1 {
 		return fmt.Errorf("the plan of partition %q has no stores", w.table.Name(node))
 	}
-	w.node, w.split, w.direct = node, s, n == 1
+	w.node, w.split = node, s
 	w.stores = slices.Grow(w.stores[:0], n)[:n]
 	for i := range w.stores {
 		w.stores[i].reset()
@@ -198,6 +197,9 @@ func (w *Writer) BeginPartition(node topic.ID, s Splitter) error {
 	w.spill.reset()
 	return nil
 }
+
+// oneStore reports whether the open partition has one store. Its blocks then need no spill.
+func (w *Writer) oneStore() bool { return len(w.stores) == 1 }
 
 // Add adds the partition's next record, with its padding.
 func (w *Writer) Add(rec []byte) error {
@@ -251,7 +253,7 @@ func (w *Writer) endBlock(s *sectionWriter) error {
 	stored := s.endBlock(&w.codec)
 	row := &s.rows[len(s.rows)-1]
 	var err error
-	if w.direct {
+	if w.oneStore() {
 		row.offset = w.out.off
 		err = w.out.write(stored)
 	} else {
@@ -311,7 +313,7 @@ func (w *Writer) addRows(part *Partition) error {
 
 // writeWaiting writes the blocks of a section that wait in the spill or in other files.
 func (w *Writer) writeWaiting(s *sectionWriter) error {
-	if w.direct {
+	if w.oneStore() {
 		return nil
 	}
 	next := 0
