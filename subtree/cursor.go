@@ -9,7 +9,8 @@ import (
 )
 
 // fileCost is how many bytes of Limit.Scan it takes to enter a file, even if nothing in it matches.
-const fileCost = 32 << 10
+// skipCost is how many it takes to skip one.
+const fileCost, skipCost = 32 << 10, 1 << 10
 
 // Cursor reads the messages that a matcher accepts, in seq order. It belongs to one goroutine.
 // Between reads it holds no file: a file that a rewrite replaces is removed at once, and the
@@ -120,6 +121,10 @@ func (r *read) run() error {
 	}
 	upTo := min(last, r.l.UpTo)
 	for !r.full && r.scan > 0 && c.scanned < upTo {
+		if c.skip(upTo) {
+			r.scan -= skipCost
+			continue
+		}
 		f, err := c.s.acquireAt(c.scanned + 1)
 		if err == nil && f == nil {
 			first, _ = c.s.Bounds()

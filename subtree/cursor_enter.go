@@ -10,11 +10,8 @@ import (
 // enter prepares a merge to read a file from the cursor's position on.
 func (c *Cursor) enter(m *merge, f *file) error {
 	m.Reset()
-	if int(f.Meta.MaxTopic) >= c.s.table.Nodes() {
-		return fmt.Errorf("subtree: read %s: topic %d: %w", f.Name, f.Meta.MaxTopic, ErrTableBehind)
-	}
-	if int(f.Meta.MaxTopic) >= c.targets.nodes {
-		c.targets = findTargets(c.s.table, c.m.Filters(), c.s.maxListed)
+	if err := c.aim(f); err != nil {
+		return err
 	}
 	if err := c.addWhole(m, f); err != nil {
 		return err
@@ -25,6 +22,17 @@ func (c *Cursor) enter(m *merge, f *file) error {
 	m.Topics = c.targets.topics
 	m.Begin(f.File, c.m, c.scanned+1)
 	m.scanned = c.scanned
+	return nil
+}
+
+// aim makes the cursor's targets right for a file.
+func (c *Cursor) aim(f *file) error {
+	if int(f.Meta.MaxTopic) >= c.s.table.Nodes() {
+		return fmt.Errorf("subtree: read %s: topic %d: %w", f.Name, f.Meta.MaxTopic, ErrTableBehind)
+	}
+	if int(f.Meta.MaxTopic) >= c.targets.nodes {
+		c.targets = findTargets(c.s.table, c.m.Filters(), c.s.maxListed)
+	}
 	return nil
 }
 

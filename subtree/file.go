@@ -4,6 +4,7 @@ import (
 	"container/list"
 	"fmt"
 	"sort"
+	"sync/atomic"
 
 	"github.com/cantus-bus/cantus/subtree/histfile"
 )
@@ -12,6 +13,8 @@ import (
 // closed when nobody has read it for a while.
 type file struct {
 	*histfile.File
+	// nodes has the topics and partitions of the file. It is nil until NoteTopics sets it.
+	nodes atomic.Pointer[histfile.Sieve]
 
 	// Guarded by Store.mu. While refs > 0 the file stays open and on the disk.
 	refs    int
@@ -21,18 +24,26 @@ type file struct {
 
 func (s *Store) newFile(m Meta) *file { return &file{File: histfile.NewFile(s.fs, s.dir, m)} }
 
+// holding returns the file that holds a seq, or nil.
+func holding(files []*file, seq uint64) *file {
+	i := sort.Search(len(files), func(i int) bool { return files[i].Meta.LastSeq >= seq })
+	if i == len(files) || files[i].Meta.FirstSeq > seq {
+		return nil
+	}
+	return files[i]
+}
+
 // acquireAt opens the file that holds a seq and takes a reference, which release gives back. It
 // returns nil if no file holds the seq.
 func (s *Store) acquireAt(seq uint64) (*file, error) {
 	for {
 		s.mu.Lock()
-		files := s.mu.files
-		i := sort.Search(len(files), func(i int) bool { return files[i].Meta.LastSeq >= seq })
-		if i == len(files) || files[i].Meta.FirstSeq > seq {
+		f := holding(s.mu.files, seq)
+		if f == nil {
 			s.mu.Unlock()
 			return nil, nil
 		}
-		f, err := s.acquireLocked(files[i])
+		f, err := s.acquireLocked(f)
 		if f != nil || err != nil {
 			return f, err
 		}

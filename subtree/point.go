@@ -63,15 +63,15 @@ func (s *Store) LastOf(id topic.ID, upTo uint64) (record.Record, error) {
 // lastIn is LastOf for the file that holds upTo. If it finds nothing, before is the seq to go on
 // with.
 func (s *Store) lastIn(id topic.ID, upTo uint64) (rec record.Record, before uint64, err error) {
+	if f := holding(s.snapshot(), upTo); f != nil && !f.mayHave(id) {
+		return nil, f.Meta.FirstSeq - 1, nil
+	}
 	f, err := s.acquireAt(upTo)
 	if err != nil || f == nil {
 		return nil, 0, err
 	}
 	defer s.release(f)
 	before = f.Meta.FirstSeq - 1
-	if f.Meta.MaxTopic < id {
-		return nil, before, nil
-	}
 	r := s.newReader()
 	part, err := r.Partition(f.File, s.table.PartitionNode(s.table.Partition(id)))
 	if part == nil {

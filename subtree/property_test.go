@@ -356,6 +356,14 @@ func (m *machine) volumes(t *rapid.T) {
 	}
 }
 
+// noteTopics lets later reads skip some windows.
+func (m *machine) noteTopics(t *rapid.T) {
+	_, last := m.st.Windows()
+	if err := m.st.NoteTopics(rapid.Uint64Range(0, last).Draw(t, "first"), last); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // compareBytes makes every file again in another Store, where generations are made from windows
 // only, and compares the SHA-256s.
 func (m *machine) compareBytes(t *rapid.T) {
@@ -409,6 +417,7 @@ func TestHistoryIsTheStream(t *testing.T) {
 			"drop":          m.drop,
 			"install":       m.install,
 			"scrub":         m.scrub,
+			"note topics":   m.noteTopics,
 		})
 		m.reopen(t)
 		m.compareBytes(t)

@@ -92,6 +92,11 @@ func (s *Store) LastSeqs(ctx context.Context, ids []topic.ID, upTo uint64) ([]Re
 	r := s.newReader()
 	_, last := s.Bounds()
 	for upTo = min(upTo, last); len(open) > 0 && ctx.Err() == nil; {
+		f := holding(s.snapshot(), upTo)
+		if f != nil && !slices.ContainsFunc(open, func(r Ref) bool { return f.mayHave(r.Topic) }) {
+			upTo = f.Meta.FirstSeq - 1
+			continue
+		}
 		f, err := s.acquireAt(upTo)
 		if f == nil {
 			return found, err

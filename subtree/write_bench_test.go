@@ -38,18 +38,48 @@ func BenchmarkWrite(b *testing.B) {
 
 func (s *benchStream) writeAndRead(b *testing.B, plans []PartitionPlan, step func(string, func())) {
 	st := benchHistory(b, s, 0)
-	g := Generation{Number: 1, FirstWindow: 1, LastWindow: 4, Plans: plans, Format: Format2}
-	for i := range g.LastWindow {
-		w := Window{Number: i + 1, FirstSeq: i*benchWindow + 1, LastSeq: (i + 1) * benchWindow,
-			Plans: plans, Format: Format2}
-		g.WindowEnds = append(g.WindowEnds, w.LastSeq)
-		runs := s.window(w.FirstSeq, w.LastSeq)
-		step("seal", func() { must.Do(b, st.Seal(w, feed(runs))) })
-	}
+	g := s.seal(b, st, 4, plans, func(do func()) { step("seal", do) })
 	step("read-windows", func() { scan(b, st, "**") })
 	step("rewrite", func() { mustRewrite(b, st, g) })
 	step("read-stores", func() { scan(b, st, "**") })
 	b.ReportMetric(float64(st.Files()[0].Size)/(4*benchWindow), "stored-B")
+}
+
+// BenchmarkInPlace reads windows that were sealed into 16 stores, and the generation that they are
+// merged into. The rare topic has ten messages.
+func BenchmarkInPlace(b *testing.B) {
+	s := newBenchStream(b, 1, 1000)
+	s.rare, s.every = s.intern(b, "bench/p0/rare"), benchMessages(b)/10
+	st := benchHistory(b, s, 0)
+	g := s.seal(b, st, benchMessages(b)/benchWindow, s.spread(b, 16), func(do func()) { do() })
+	read := func(b *testing.B) {
+		for _, name := range []string{"t7", "rare"} {
+			for _, cold := range []bool{false, true} {
+				b.Run(fmt.Sprintf("%s/cold=%t", name, cold), func(b *testing.B) {
+					benchScan(b, st, "bench/p0/"+name, cold)
+				})
+			}
+		}
+	}
+	b.Run("windows", read)
+	must.Do(b, st.NoteTopics(1, g.LastWindow))
+	b.Run("noted", read)
+	mustRewrite(b, st, g)
+	b.Run("generation", read)
+}
+
+// seal seals n windows by plans, each in a call of step. It returns their generation.
+func (s *benchStream) seal(b *testing.B, st *Store, n uint64, plans []PartitionPlan,
+	step func(func())) Generation {
+	g := Generation{Number: 1, FirstWindow: 1, LastWindow: n, Plans: plans, Format: Format2}
+	for i := range n {
+		w := Window{Number: i + 1, FirstSeq: i*benchWindow + 1, LastSeq: (i + 1) * benchWindow,
+			Plans: plans, Format: Format2}
+		g.WindowEnds = append(g.WindowEnds, w.LastSeq)
+		runs := s.window(w.FirstSeq, w.LastSeq)
+		step(func() { must.Do(b, st.Seal(w, feed(runs))) })
+	}
+	return g
 }
 
 type realPlan struct{ *plan.Plan }

@@ -13,4 +13,5 @@ func NewSieve(n int) Sieve { return make(Sieve, max(64, 1<<bits.Len(uint(n/4))))
 // Add adds a number.
 func (s Sieve) Add(x uint64) { s[x/64&uint64(len(s)-1)] |= 1 << (x % 64) }
 
-func (s Sieve) has(x uint64) bool { return s == nil || s[x/64&uint64(len(s)-1)]>>(x%64)&1 != 0 }
+// Has reports whether a number may be in the set.
+func (s Sieve) Has(x uint64) bool { return s == nil || s[x/64&uint64(len(s)-1)]>>(x%64)&1 != 0 }

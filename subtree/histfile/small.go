@@ -75,7 +75,7 @@ func (m *Merge) smallHead() ([]byte, error) {
 // from a seq on.
 func (m *Merge) skipSmall(next uint64) {
 	for s := &m.small; len(s.rest) > 0; s.rest = s.rest[sizeOf(s.rest):] {
-		if seq := seqOf(s.rest); seq >= next && m.Seqs.has(seq) {
+		if seq := seqOf(s.rest); seq >= next && m.Seqs.Has(seq) {
 			m.queue.replace(seq)
 			return
 		}

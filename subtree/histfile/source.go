@@ -126,7 +126,7 @@ func (m *Merge) fill(s *source, row *blockRow) error {
 // wants reports whether a record passes the filters of the merge.
 func (m *Merge) wants(rec []byte) bool {
 	id := topicOf(rec)
-	return m.Seqs.has(seqOf(rec)) && m.Topics.has(uint64(id)) &&
+	return m.Seqs.Has(seqOf(rec)) && m.Topics.Has(uint64(id)) &&
 		(m.matcher == nil || m.matcher.Match(id))
 }
 
