@@ -15,6 +15,7 @@ import (
 	"github.com/cantus-bus/cantus/cluster/raftlog"
 	"github.com/cantus-bus/cantus/cluster/raftnet"
 	"github.com/cantus-bus/cantus/cluster/snapshot"
+	"github.com/cantus-bus/cantus/cluster/stream"
 	"github.com/cantus-bus/cantus/fsm"
 )
 
@@ -158,7 +159,7 @@ func RaiseVersion(ctx context.Context, n *Node) error {
 
 // PlanUpTo plans like PlanNow, as if window were the newest.
 func PlanUpTo(ctx context.Context, n *Node, window uint64) ([]fsm.Generation, error) {
-	return n.plan(ctx, 1, window)
+	return n.plan(ctx, stream.PlanRequest{MinWindows: 1, UpTo: window})
 }
 
 // Mends returns the damaged part of the files of a node that waits for help. It returns an empty

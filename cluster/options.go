@@ -46,6 +46,7 @@ const (
 	DefaultLogKeepBytes  = 512 << 20
 
 	DefaultPlanWindows        = 8
+	DefaultInPlaceWindows     = 512
 	DefaultStoresPerPartition = plan.DefaultBudget
 )
 
@@ -149,6 +150,10 @@ type HistoryPolicy struct {
 	// Number of windows after which the leader plans how to split them. 0 means DefaultPlanWindows.
 	// A negative value means that only PlanNow plans.
 	PlanWindows int
+	// Number of windows that may stay as they were sealed, if they are in the right stores already.
+	// Then they are merged. 0 means DefaultInPlaceWindows. A negative value means that all windows
+	// are rewritten.
+	InPlaceWindows int
 	// Number of stores that each partition adds to the common budget. A partition is all topics
 	// with the same first two segments. 0 means DefaultStoresPerPartition.
 	StoresPerPartition int
@@ -180,6 +185,7 @@ func (o Options) withDefaults() Options {
 	o.Version = cmp.Or(o.Version, "dev")
 	o.maxVersion = cmp.Or(o.maxVersion, fsm.NewestVersion)
 	o.History.PlanWindows = cmp.Or(o.History.PlanWindows, DefaultPlanWindows)
+	o.History.InPlaceWindows = cmp.Or(o.History.InPlaceWindows, DefaultInPlaceWindows)
 	o.History.StoresPerPartition = cmp.Or(o.History.StoresPerPartition, DefaultStoresPerPartition)
 	o.History.MinStoreBytes = cmp.Or(o.History.MinStoreBytes, stream.DefaultMinStoreBytes)
 	if o.Uncompressed {

@@ -29,14 +29,16 @@ func (l *leadership) keepPlanning(ctx context.Context) {
 	}
 	retry := task.NewRetry(l.log, "planning how history is split", 2*planInterval, planRetryMax)
 	retry.Repeat(ctx, planInterval, func() error {
-		_, err := l.plan(ctx, uint64(l.opts.History.PlanWindows), math.MaxUint64)
+		_, err := l.plan(ctx, stream.PlanRequest{MinWindows: uint64(l.opts.History.PlanWindows),
+			UpTo: math.MaxUint64, InPlaceWindows: uint64(max(l.opts.History.InPlaceWindows, 0))})
 		return err
 	})
 }
 
 // PlanNow plans all sealed windows that are not planned yet, and merges generations if necessary.
 // It first waits until these windows are archived here. It returns the new generations, if there
-// are any. If this node does not lead, PlanNow returns a stream.Refusal with fsm.NotLeader.
+// are any; none of them is in place. If this node does not lead, PlanNow returns a stream.Refusal
+// with fsm.NotLeader.
 func (n *Node) PlanNow(ctx context.Context) ([]fsm.Generation, error) {
 	switch {
 	case n.stream.History() == nil:
@@ -49,23 +51,22 @@ func (n *Node) PlanNow(ctx context.Context) ([]fsm.Generation, error) {
 	if err := n.stream.AwaitArchived(ctx, sealed); err != nil {
 		return nil, fmt.Errorf("cluster: plan: window %d is not archived yet: %w", sealed, err)
 	}
-	return n.plan(ctx, 1, sealed)
+	return n.plan(ctx, stream.PlanRequest{MinWindows: 1, UpTo: sealed})
 }
 
-// plan plans the archived windows up to the window upTo, if there are at least count of them, and
-// commits the plan. Then it merges generations as long as there is something to merge.
-func (n *Node) plan(ctx context.Context, count, upTo uint64) (made []fsm.Generation, err error) {
+// plan commits plans as long as the stream has one for r. It sets r.Split.
+func (n *Node) plan(ctx context.Context, r stream.PlanRequest) (made []fsm.Generation, err error) {
 	if err := n.planLock.acquire(ctx); err != nil {
 		return nil, err
 	}
 	defer n.planLock.release()
-	o := plan.Options{
+	r.Split = plan.Options{
 		Budget:        n.opts.History.StoresPerPartition,
 		MinStoreBytes: n.opts.History.MinStoreBytes,
 	}
 	for {
 		start := time.Now()
-		g, ok, err := n.stream.NextPlan(o, count, upTo)
+		g, ok, err := n.stream.NextPlan(r)
 		if !ok || err != nil {
 			return made, err
 		}
@@ -73,8 +74,8 @@ func (n *Node) plan(ctx context.Context, count, upTo uint64) (made []fsm.Generat
 			return made, err
 		}
 		n.log.Info("planned how history is split", "generation", g.Number, "first_window",
-			g.FirstWindow, "last_window", g.LastWindow, "split_partitions", len(g.Plans), "took",
-			time.Since(start).Round(time.Millisecond))
+			g.FirstWindow, "last_window", g.LastWindow, "split_partitions", len(g.Plans),
+			"in_place", g.InPlace, "took", time.Since(start).Round(time.Millisecond))
 		made = append(made, g)
 	}
 }

@@ -17,10 +17,12 @@ import (
 //	1  the first version
 //	2  entries of record.KindVersion; states hold the cluster version and the stream's branches
 //	3  windows are split by the newest plans and aligned (see Layout); plans may be aligned
+//	4  generations may be in place
 const (
 	FirstVersion   = 1
 	alignedVersion = 3
-	NewestVersion  = 3 // the highest version that this program supports
+	inPlaceVersion = 4
+	NewestVersion  = 4 // the highest version that this program supports
 )
 
 // life holds the cluster version and the origin of the stream.
@@ -61,6 +63,10 @@ func (m *Machine) ClusterVersion() uint64 { return m.life.visible.Load() }
 
 // Aligns reports whether the cluster version allows aligned files. It is safe for concurrent use.
 func (m *Machine) Aligns() bool { return m.ClusterVersion() >= alignedVersion }
+
+// AllowsInPlace reports whether the cluster version allows generations in place. It is safe for
+// concurrent use.
+func (m *Machine) AllowsInPlace() bool { return m.ClusterVersion() >= inPlaceVersion }
 
 // Branches returns the branches of a stream that was restored from a backup. It returns nil for
 // other streams, whose first branch is the cluster's own. The slice is shared and must not be

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/cantus-bus/cantus/internal/branch"
+	"github.com/cantus-bus/cantus/internal/must"
 	"github.com/cantus-bus/cantus/internal/record"
 )
 
@@ -139,20 +140,45 @@ func TestClusterVersion(t *testing.T) {
 	}
 }
 
-func TestAlignedPlansNeedVersion3(t *testing.T) {
+// withWindow returns a machine with one sealed window.
+func withWindow(t *testing.T) *machineTest {
 	m := newMachineTest(t, 10, 10)
 	m.command(record.KindConfig, 1, ConfigBody(StreamConfig{ProducerLease: 9, WindowCount: 1}))
 	m.publish(1, neverFresh, batchSpec{topics: []string{"a"}})
-	plan := PlanBody(Generation{Number: 1, FirstWindow: 1, LastWindow: 1, Aligned: true})
-	for i, want := range []Code{Invalid, Invalid, OK} {
-		m.command(record.KindVersion, 1, VersionBody(uint64(i+1)))
-		if r := m.command(record.KindPlan, 1, plan); r.Code != want {
-			t.Fatalf("version %d: %v, want %v", i+1, r.Code, want)
+	return m
+}
+
+func TestPlansNeedTheirVersion(t *testing.T) {
+	for needs, g := range map[uint64]Generation{3: {Aligned: true}, 4: {InPlace: true}} {
+		m := withWindow(t)
+		g.Number, g.FirstWindow, g.LastWindow = 1, 1, 1
+		for version := uint64(1); version <= needs; version++ {
+			m.command(record.KindVersion, 1, VersionBody(version))
+			r := m.command(record.KindPlan, 1, PlanBody(g))
+			if (r.Code == OK) != (version == needs) {
+				t.Fatalf("%+v in version %d: %v", g, version, r.Code)
+			}
+		}
+		restored := newMachineTest(t, 1, 1).m
+		must.Do(t, restored.Restore(strings.NewReader(string(stateBytes(t, m.m.Capture())))))
+		if got := restored.Generations()[0]; got.Aligned != g.Aligned || got.InPlace != g.InPlace {
+			t.Errorf("restored %+v, want %+v", got, g)
 		}
 	}
-	restored := newMachineTest(t, 1, 1).m
-	err := restored.Restore(strings.NewReader(string(stateBytes(t, m.m.Capture()))))
-	if err != nil || !restored.Generations()[0].Aligned {
-		t.Errorf("restored %+v, %v", restored.Generations(), err)
+}
+
+// Some nodes would have rewritten the replaced generation and others not, so their files would
+// differ for ever.
+func TestGenerationInPlaceReplacesNone(t *testing.T) {
+	m := withWindow(t)
+	m.command(record.KindVersion, 1, VersionBody(inPlaceVersion))
+	for i, step := range []struct {
+		inPlace bool
+		want    Code
+	}{{true, OK}, {false, OK}, {true, Invalid}} {
+		g := Generation{Number: uint64(i + 1), FirstWindow: 1, LastWindow: 1, InPlace: step.inPlace}
+		if r := m.command(record.KindPlan, 1, PlanBody(g)); r.Code != step.want {
+			t.Errorf("%+v: %v, want %v", g, r.Code, step.want)
+		}
 	}
 }

@@ -20,6 +20,10 @@ type Generation struct {
 	// Aligned selects the file format whose blocks end with windows, so that they can be copied.
 	// It needs Machine.Aligns.
 	Aligned bool
+	// InPlace says that the windows were sealed into their stores and are not rewritten: their
+	// files are those of the generation. It needs Machine.AllowsInPlace, and windows that no
+	// generation covers yet.
+	InPlace bool
 	// Plans holds the plans of the partitions that have more than one store, in ascending order of
 	// partition node. It is shared and must not be changed.
 	Plans []PartitionPlan
@@ -36,7 +40,7 @@ type PartitionPlan struct {
 //
 //	 0 u64 number of the new generation, which must be the next one
 //	 8 u64 first window   16 u64 last window
-//	24 u32 partitions     28 u32 1 if aligned, else 0
+//	24 u32 partitions     28 u32 flags: 1 aligned, 2 in place
 //	32 {u32 partition node, u32 bytes of the plan, the plan}..., in ascending order of node
 //
 // Partitions that are not listed have one store. MaxPlanBody is the largest size in bytes. If a
@@ -45,6 +49,7 @@ const (
 	planHeaderSize = 32
 	MaxPlanBody    = 8 << 20
 	alignedBit     = 1 << 32 // of bytes 24 to 32
+	inPlaceBit     = 2 << 32
 )
 
 // PlanBody returns the body of a record.KindPlan entry. It does not hold FirstSeq and LastSeq.
@@ -56,6 +61,9 @@ func PlanBody(g Generation) []byte {
 	count := uint64(len(g.Plans))
 	if g.Aligned {
 		count |= alignedBit
+	}
+	if g.InPlace {
+		count |= inPlaceBit
 	}
 	b = le.AppendUint64(b, count)
 	for _, p := range g.Plans {
@@ -76,7 +84,8 @@ func decodePlan(body []byte) (g Generation, err error) {
 	g.Number, g.FirstWindow, g.LastWindow = le.Uint64(body), le.Uint64(body[8:]),
 		le.Uint64(body[16:])
 	count, rest := le.Uint64(body[24:]), body[planHeaderSize:]
-	g.Aligned, count = count&alignedBit != 0, count&^alignedBit
+	g.Aligned, g.InPlace = count&alignedBit != 0, count&inPlaceBit != 0
+	count &^= alignedBit | inPlaceBit
 	if count > uint64(len(rest))/8 {
 		return g, fmt.Errorf("plan of %d partitions in %d bytes: %w", count, len(body),
 			record.ErrCorrupt)
@@ -139,7 +148,7 @@ func (m *Machine) applyPlan(index uint64, body []byte, dst []Result) ([]Result, 
 	switch {
 	case g.Number != s.lastNumber+1:
 		r.Code = OutOfOrder
-	case !ok || !m.plansValid(g):
+	case !ok || g.InPlace && from < to || !m.plansValid(g):
 		r.Code = Invalid
 	default:
 		first, _ := windowByNumber(m.windows.sealed, g.FirstWindow)
@@ -192,7 +201,7 @@ func (s *generations) publish() {
 // plansValid reports whether each plan is for a different partition of this table, in ascending
 // order, and can be decoded, and whether the cluster version allows the generation.
 func (m *Machine) plansValid(g Generation) bool {
-	if g.Aligned && !m.Aligns() {
+	if g.Aligned && !m.Aligns() || g.InPlace && !m.AllowsInPlace() {
 		return false
 	}
 	for i, p := range g.Plans {

@@ -39,7 +39,8 @@ func (w *generator) historyStep() {
 			VersionBody(rapid.Uint64Range(0, NewestVersion).Draw(w.r, "version")))
 	default:
 		g := Generation{Number: m.NextGeneration(), FirstWindow: number("first"),
-			LastWindow: number("last"), Aligned: rapid.Bool().Draw(w.r, "aligned")}
+			LastWindow: number("last"), Aligned: rapid.Bool().Draw(w.r, "aligned"),
+			InPlace: rapid.Bool().Draw(w.r, "in place")}
 		if gs := m.Generations(); rapid.Bool().Draw(w.r, "right") && newest > 0 {
 			g.FirstWindow, g.LastWindow = m.windows.oldest(), uint64(newest)
 			if len(gs) > 0 && gs[len(gs)-1].LastWindow < uint64(newest) {

@@ -256,17 +256,6 @@ func (s *Store) Windows() (first, last uint64) {
 	return begin.window, files[len(files)-1].Meta.LastWindow
 }
 
-// Unmerged returns the number of windows after the newest generation. Each still has its own file.
-func (s *Store) Unmerged() (n int) {
-	for _, f := range slices.Backward(s.snapshot()) {
-		if f.Meta.Kind != KindWindow {
-			break
-		}
-		n++
-	}
-	return n
-}
-
 // extent returns the current files and where they begin.
 func (s *Store) extent() ([]*file, origin) {
 	s.mu.Lock()

@@ -60,6 +60,29 @@ func (s *Store) TopicBytes(first, last uint64, partitions []topic.ID) ([]uint64,
 	return sums, nil
 }
 
+// SettledBytes returns how many bytes of records in a range of windows are already in the stores
+// that plans give them, so that a Rewrite would gain readers little. It returns ErrOutOfOrder if
+// the range does not cover whole files.
+func (s *Store) SettledBytes(first, last uint64, plans []PartitionPlan) (uint64, error) {
+	files, err := s.openWindows(first, last)
+	if err != nil {
+		return 0, fmt.Errorf("subtree: settled bytes of windows %d to %d: %w", first, last, err)
+	}
+	defer s.releaseAll(files)
+	r, byNode, sum := histfile.Reader{Op: "read", Cache: s.cache}, plansByNode(plans), uint64(0)
+	for _, f := range files {
+		err := r.EachPartition(f.File, 0, f.Meta.LastSeq, func(p *histfile.Partition) error {
+			n, err := r.SettledBytes(f.File, p, byNode[p.Node()], s.table)
+			sum += n
+			return err
+		})
+		if err != nil {
+			return 0, s.noteDamage(f, err)
+		}
+	}
+	return sum, nil
+}
+
 // eachTopic calls fn with the entries of a partition's directory in each file.
 func (s *Store) eachTopic(r *histfile.Reader, files []*file, node topic.ID,
 	fn func(id topic.ID, messages, bytes uint64)) error {

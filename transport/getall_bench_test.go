@@ -42,7 +42,8 @@ func BenchmarkGetAll(b *testing.B) {
 			b.Run("windows", f.compareGetAll)
 			f.settle()
 			o := plan.Options{MinStoreBytes: stream.DefaultMinStoreBytes}
-			g, _, err := f.broker.Stream().NextPlan(o, 1, 1000)
+			g, _, err := f.broker.Stream().NextPlan(stream.PlanRequest{
+				Split: o, MinWindows: 1, UpTo: 1000})
 			must.Do(b, err)
 			_, err = f.broker.Command(b.Context(), record.KindPlan, fsm.PlanBody(g))
 			must.Do(b, err)

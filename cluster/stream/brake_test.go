@@ -149,7 +149,7 @@ func TestUrgentRewriteBeginsAgainOnce(t *testing.T) {
 	g := fsm.Generation{Number: 1, FirstWindow: 1, LastWindow: backlog * 3 / 4}
 	must.Do(t, f.Command(1, record.KindPlan, fsm.PlanBody(g)))
 	must.Eventually(t, "the rewrite to begin", func() bool { return begun.Load() > 0 })
-	archive(backlog)
+	archive(g.LastWindow + backlog)
 	close(resume)
 	f.Settled(t)
 	if n := begun.Load(); n != 2 {

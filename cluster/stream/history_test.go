@@ -217,7 +217,7 @@ func TestMergeable(t *testing.T) {
 			if !ok {
 				t.Fatal("nothing to plan")
 			}
-			for ; ok; w, ok = mergeable(gs, windows, keepAll) {
+			for ; ok; w, ok = mergeable(gs, windows, keepAll, 0) {
 				gs = replaced(gs,
 					fsm.Generation{Number: number, FirstWindow: w.first, LastWindow: w.last})
 				written += w.last - w.first + 1
@@ -261,11 +261,11 @@ func TestMergeKeepsWithinBytes(t *testing.T) {
 		gs = append(gs, fsm.Generation{Number: i + 1, FirstWindow: i + 1, LastWindow: i + 1})
 		windows = append(windows, fsm.Window{Number: i + 1, Bytes: maxMergeBytes / mergeFan})
 	}
-	if w, ok := mergeable(gs, windows, keepAll); !ok || w != (windowRange{1, mergeFan}) {
+	if w, ok := mergeable(gs, windows, keepAll, 0); !ok || w != (windowRange{1, mergeFan}) {
 		t.Errorf("%v %v", w, ok)
 	}
 	windows[3].Bytes++
-	if w, ok := mergeable(gs, windows, keepAll); ok {
+	if w, ok := mergeable(gs, windows, keepAll, 0); ok {
 		t.Errorf("merged %v", w)
 	}
 }

@@ -55,7 +55,8 @@ func upgradedStream(t *testing.T, budgets [4]int) *plannedStream {
 		}
 		p.fillWindow(plannedTopics...)
 		must.Do(t, p.s.AwaitArchived(t.Context(), uint64(i+1)))
-		g, _, err := p.s.NextPlan(plan.Options{Budget: budget}, 1, 100)
+		g, _, err := p.s.NextPlan(PlanRequest{Split: plan.Options{Budget: budget}, MinWindows: 1,
+			UpTo: 100})
 		if err != nil || g.Aligned != (i >= 2) {
 			t.Fatalf("generation %+v, %v", g, err)
 		}

@@ -9,7 +9,6 @@ import (
 	"github.com/cantus-bus/cantus/internal/must"
 	"github.com/cantus-bus/cantus/internal/record"
 	"github.com/cantus-bus/cantus/internal/vfs"
-	"github.com/cantus-bus/cantus/subtree/plan"
 )
 
 func TestPlanPages(t *testing.T) {
@@ -20,7 +19,7 @@ func TestPlanPages(t *testing.T) {
 		must.Do(t, f.Publish(1, make([]byte, 50),
 			"p/c/1", "p/c/2", "p/a/1", "p/a/2", "p/alone", "p/b/1", "p/b/2"))
 		f.Settled(t)
-		g, _, err := f.s.NextPlan(plan.Options{}, 1, 100)
+		g, _, err := f.s.NextPlan(PlanRequest{MinWindows: 1, UpTo: 100})
 		must.Do(t, err)
 		must.Do(t, f.Command(1, record.KindPlan, fsm.PlanBody(g)))
 	}

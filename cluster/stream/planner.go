@@ -3,7 +3,6 @@ package stream
 import (
 	"cmp"
 	"fmt"
-	"math/bits"
 	"slices"
 
 	"github.com/cantus-bus/cantus/fsm"
@@ -13,51 +12,51 @@ import (
 	"github.com/cantus-bus/cantus/subtree/plan"
 )
 
-const (
-	// mergeFan is the number of adjacent generations of similar size that are merged into one. It
-	// is the base of the logarithms in these figures: the history of n windows has about
-	// mergeFan*log(n) files, and each message is rewritten about log(n) times.
-	mergeFan = 8
-	// maxMergeBytes limits the bytes of records in a merged generation. While it is written, the
-	// disk holds both it and the generations that it replaces.
-	maxMergeBytes = 64 << 30
-	// DefaultMinStoreBytes is the volume below which a store is not split further.
-	DefaultMinStoreBytes = 256 << 10
-)
+// DefaultMinStoreBytes is the volume below which a store is not split further.
+const DefaultMinStoreBytes = 256 << 10
+
+// settledShare is the share of their bytes that windows must have in the right stores to stay in
+// place.
+const settledShare = 0.875
+
+// PlanRequest says what NextPlan may plan.
+type PlanRequest struct {
+	Split      plan.Options
+	MinWindows uint64 // a new generation has at least so many
+	UpTo       uint64 // the last window that it may have
+	// InPlaceWindows is how many windows may stay in place before they are merged. 0 means that all
+	// are rewritten.
+	InPlaceWindows uint64
+}
 
 // NextPlan returns the generation to commit next, or false if there is nothing to plan. The
-// generation covers the archived windows up to number upTo that no generation covers yet, if there
-// are at least minWindows of them; for the first generation, sealed windows count too. Otherwise it
-// merges generations, if that is due. It works at a low priority, except during Hurry. The stream
-// must keep history.
-func (s *Stream) NextPlan(o plan.Options,
-	minWindows, upTo uint64) (g fsm.Generation, ok bool, err error) {
-	gs, windows := s.machine.Generations(), s.machine.Windows()
+// generation covers the archived windows that no generation covers yet, if there are enough of
+// them; for the first generation, sealed windows count too. Otherwise it merges generations, if
+// that is due. It works at a low priority, except during Hurry. The stream must keep history.
+func (s *Stream) NextPlan(r PlanRequest) (g fsm.Generation, ok bool, err error) {
+	gs, windows, config := s.machine.Generations(), s.machine.Windows(), s.machine.Config()
 	_, archived := s.history.store.Windows()
 	// While the log is replayed, history may be ahead of it.
-	archived = min(archived, LastWindow(s.machine).Number, upTo)
-	if len(gs) == 0 && uint64(len(windows)) >= minWindows {
+	archived = min(archived, LastWindow(s.machine).Number, r.UpTo)
+	if len(gs) == 0 && uint64(len(windows)) >= r.MinWindows {
 		// Windows are split only once there is a plan, so the first does not wait for the archiver.
-		minWindows = 1
+		r.MinWindows = 1
 	}
-	w, ok := unplanned(gs, windows, archived, minWindows)
+	w, ok := unplanned(gs, windows, archived, r.MinWindows)
+	mayStay := ok && r.InPlaceWindows > 0 && s.machine.AllowsInPlace()
 	if !ok {
-		w, ok = mergeable(gs, windows, s.machine.Config())
+		w, ok = mergeable(gs, windows, config, r.InPlaceWindows)
 	}
 	if !ok {
 		return g, false, nil
 	}
-	var previous *fsm.Generation
-	for i := range gs {
-		if gs[i].FirstWindow <= w.last {
-			previous = &gs[i]
-		}
-	}
-	p := planner{store: s.history.store, table: s.table, opts: o}
+	p := planner{store: s.history.store, table: s.table, opts: r.Split}
 	g = fsm.Generation{Number: s.machine.NextGeneration(), FirstWindow: w.first, LastWindow: w.last,
 		Aligned: s.machine.Aligns()}
 	compute := func() (err error) {
-		g.Plans, err = p.plan(w, previous)
+		if g.Plans, err = p.plan(w, lastBefore(gs, w.last)); err == nil && mayStay {
+			g.InPlace, err = p.settled(g, w.bytes(windows), config.WindowBytes)
+		}
 		return err
 	}
 	if s.history.hurried.Load() > 0 {
@@ -68,8 +67,29 @@ func (s *Stream) NextPlan(o plan.Options,
 	return g, true, err
 }
 
+// lastBefore returns the last generation that begins with a window or before it, or nil.
+func lastBefore(gs []fsm.Generation, window uint64) (last *fsm.Generation) {
+	for i := range gs {
+		if gs[i].FirstWindow <= window {
+			last = &gs[i]
+		}
+	}
+	return last
+}
+
 // windowRange is a range of windows for one generation.
 type windowRange struct{ first, last uint64 }
+
+// bytes returns the bytes of records in the range.
+func (r windowRange) bytes(windows []fsm.Window) (n uint64) {
+	for _, w := range windowsAfter(windows, r.first-1) {
+		if w.Number > r.last {
+			break
+		}
+		n += w.Bytes
+	}
+	return n
+}
 
 // unplanned returns the range of windows that no generation covers, up to the last archived one. It
 // returns false if there are fewer than minWindows. windows are the retained windows.
@@ -86,66 +106,6 @@ func unplanned(gs []fsm.Generation, windows []fsm.Window, archived,
 		return w, false
 	}
 	return windowRange{planned + 1, archived}, true
-}
-
-// mergeable returns the windows of adjacent generations of similar size that should become one. It
-// looks for small generations first. The size of a generation is its number of windows. Sizes are
-// similar if they have the same tier: see tierOf. Smaller generations between them are merged too.
-// mergeable leaves out merges whose result would be too large for maxMergeBytes or for the
-// retention in c.
-func mergeable(gs []fsm.Generation, windows []fsm.Window,
-	c fsm.StreamConfig) (w windowRange, ok bool) {
-	for tier := 0; tier <= tierOf(uint64(len(windows))); tier++ {
-		for i := 0; i < len(gs); i++ {
-			end := i
-			for end < len(gs) && tierOf(windowsOf(gs[end])) <= tier {
-				end++
-			}
-			if run := worthMerging(gs[i:end], tier); len(run) > 0 &&
-				bytesOf(run, windows) <= maxMergeBytes && !exceedsShare(run, windows, c) {
-				return windowRange{run[0].FirstWindow, run[len(run)-1].LastWindow}, true
-			}
-			i = end
-		}
-	}
-	return w, false
-}
-
-// windowsOf returns the number of windows in g.
-func windowsOf(g fsm.Generation) uint64 { return g.LastWindow - g.FirstWindow + 1 }
-
-// tierOf returns the logarithm of a number of windows to base mergeFan, rounded down.
-func tierOf(windows uint64) int { return (bits.Len64(windows) - 1) / (bits.Len(mergeFan) - 1) }
-
-// worthMerging returns the longest part at the end of run that is worth merging, or nil. Such a
-// part has at least mergeFan generations of the tier, and none is more than half of the whole. So
-// no message is rewritten only because a little was added to its generation.
-func worthMerging(run []fsm.Generation, tier int) []fsm.Generation {
-	for ; len(run) >= mergeFan; run = run[1:] {
-		count, largest, total := 0, uint64(0), uint64(0)
-		for _, g := range run {
-			if tierOf(windowsOf(g)) == tier {
-				count++
-			}
-			largest, total = max(largest, windowsOf(g)), total+windowsOf(g)
-		}
-		if count >= mergeFan && 2*largest <= total {
-			return run
-		}
-	}
-	return nil
-}
-
-// bytesOf returns the bytes of records in the windows of run.
-func bytesOf(run []fsm.Generation, windows []fsm.Window) (n uint64) {
-	last := run[len(run)-1].LastWindow
-	for _, w := range windowsAfter(windows, run[0].FirstWindow-1) {
-		if w.Number > last {
-			break
-		}
-		n += w.Bytes
-	}
-	return n
 }
 
 // planner computes plans from the volumes of topics in history.
@@ -178,6 +138,20 @@ func (p *planner) plan(w windowRange, previous *fsm.Generation) ([]fsm.Partition
 		return nil, err
 	}
 	return p.encode(r.Plans, volumes), nil
+}
+
+// settled reports whether the windows of g, which hold so many bytes, can stay as they were sealed.
+// Windows that are less than half full cannot: a rewrite costs little and saves many files.
+func (p *planner) settled(g fsm.Generation, bytes, fullWindow uint64) (bool, error) {
+	if bytes/windowsOf(g) < fullWindow/2 {
+		return false, nil
+	}
+	plans, err := splitters(g.Plans, p.table)
+	if err != nil {
+		return false, err
+	}
+	settled, err := p.store.SettledBytes(g.FirstWindow, g.LastWindow, plans)
+	return float64(settled) >= settledShare*float64(bytes), err
 }
 
 // divisible returns the nodes of the partitions with more than one topic. Each of the others would

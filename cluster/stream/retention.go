@@ -64,6 +64,7 @@ func exceedsShare(run []fsm.Generation, windows []fsm.Window, c fsm.StreamConfig
 			to = w.LastTime
 		}
 	}
-	return to-from > c.RetainAge/mergeShare || bytesOf(run, windows) > c.RetainBytes/mergeShare ||
+	bytes := windowRange{first.FirstWindow, last.LastWindow}.bytes(windows)
+	return to-from > c.RetainAge/mergeShare || bytes > c.RetainBytes/mergeShare ||
 		last.LastSeq-first.FirstSeq+1 > c.RetainCount/mergeShare
 }

@@ -197,10 +197,10 @@ func TestMergeKeepsWithinRetention(t *testing.T) {
 		fits, small := keepAll, keepAll
 		limit(&fits, 0)
 		limit(&small, 1)
-		if _, ok := mergeable(gs, windows, fits); !ok {
+		if _, ok := mergeable(gs, windows, fits, 0); !ok {
 			t.Errorf("%+v: not merged", fits)
 		}
-		if w, ok := mergeable(gs, windows, small); ok {
+		if w, ok := mergeable(gs, windows, small, 0); ok {
 			t.Errorf("%+v: merged %v", small, w)
 		}
 	}

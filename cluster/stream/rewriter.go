@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,17 +25,20 @@ var errSuperseded = errors.New("a newer plan covers it")
 
 // rewriter writes the files of the generations that are in force, one after the other. It compares
 // the generations of the state machine with the files in the folder to find what is missing, so it
-// keeps no state of its own. history starts its goroutine.
+// keeps nothing on disk for itself. history starts its goroutine.
 type rewriter struct {
 	h     *history
 	kick  chan struct{} // capacity 1: a plan came into force, or a window was archived
 	pace  pace
 	brake brake
 	retry *task.Retry
+	// caughtUp is the last archived window at the last time that no generation was missing.
+	caughtUp uint64
 }
 
 // run writes missing generations until ctx ends.
 func (r *rewriter) run(ctx context.Context) {
+	_, r.caughtUp = r.h.store.Windows()
 	for ctx.Err() == nil {
 		if err := r.writeMissing(ctx); err != nil {
 			r.retry.Note(err)
@@ -43,6 +47,7 @@ func (r *rewriter) run(ctx context.Context) {
 		}
 		r.retry.Note(nil)
 		if !slices.ContainsFunc(r.h.machine.Generations(), r.missing) {
+			_, r.caughtUp = r.h.store.Windows()
 			r.brake.caughtUp()
 		}
 		select {
@@ -52,12 +57,15 @@ func (r *rewriter) run(ctx context.Context) {
 	}
 }
 
-// writeMissing tries to write each missing generation once. It goes on after an error, and returns
-// the first one.
+// writeMissing tries to write each missing generation once, and notes the topics of those in place.
+// It goes on after an error, and returns the first one.
 func (r *rewriter) writeMissing(ctx context.Context) (first error) {
 	for _, g := range r.h.machine.Generations() {
 		if ctx.Err() != nil {
 			return nil
+		}
+		if g.InPlace {
+			first = cmp.Or(first, r.h.store.NoteTopics(g.FirstWindow, g.LastWindow))
 		}
 		if !r.missing(g) {
 			continue
@@ -76,9 +84,11 @@ func (r *rewriter) writeMissing(ctx context.Context) (first error) {
 	return first
 }
 
-// backlog returns the windows that are not rewritten yet, as a share of what may wait.
+// backlog returns the windows that were archived since the rewriter fell behind, as a share of what
+// may wait.
 func (r *rewriter) backlog() float64 {
-	return float64(r.h.store.Unmerged()) / float64(r.h.o.RewriteBacklog)
+	_, archived := r.h.store.Windows()
+	return float64(archived-min(archived, r.caughtUp)) / float64(r.h.o.RewriteBacklog)
 }
 
 // missing reports whether the generation can be written and is not written yet.
@@ -90,7 +100,7 @@ func (r *rewriter) missing(g fsm.Generation) bool {
 // written reports whether the files of a generation, or of a later one that covers it, are on disk
 // or were dropped. A log that is replayed names dropped generations again.
 func (h *history) written(g fsm.Generation) bool {
-	if first, _ := h.store.Windows(); g.LastWindow < first {
+	if first, last := h.store.Windows(); g.LastWindow < first || g.InPlace && g.LastWindow <= last {
 		return true
 	}
 	return slices.ContainsFunc(h.store.Files(), func(m subtree.Meta) bool {

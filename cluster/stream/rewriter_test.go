@@ -68,29 +68,34 @@ func (p *plannedStream) computePlans(first, last uint64, budget int) []fsm.Parti
 func (p *plannedStream) check(filters ...string) {
 	p.t.Helper()
 	for _, filter := range append(filters, "**") {
-		fs := mustFilters(p.t, filter)
-		r, err := p.s.OpenReader(ReaderOptions{Filters: fs, Start: wire.StartFirst})
-		must.Do(p.t, err)
-		var want, got []string
-		for i, name := range p.names {
-			if fs.Match(name) {
-				want = append(want, fmt.Sprint(i+1, name))
-			}
+		p.checkFilter(filter)
+	}
+}
+
+func (p *plannedStream) checkFilter(filter string) {
+	p.t.Helper()
+	fs := mustFilters(p.t, filter)
+	r, err := p.s.OpenReader(ReaderOptions{Filters: fs, Start: wire.StartFirst})
+	must.Do(p.t, err)
+	var want, got []string
+	for i, name := range p.names {
+		if fs.Match(name) {
+			want = append(want, fmt.Sprint(i+1, name))
 		}
-		var v tipstore.View
-		for r.Position() < uint64(len(p.names)) {
-			if err := r.Read(&v, tipstore.Limit{}); err != nil {
-				p.t.Fatalf("%s: %v", filter, err)
-			}
-			for rec := range records(&v) {
-				got = append(got, fmt.Sprint(rec.Seq(), p.s.table.Name(topic.ID(rec.Topic()))))
-			}
+	}
+	var v tipstore.View
+	for r.Position() < uint64(len(p.names)) {
+		if err := r.Read(&v, tipstore.Limit{}); err != nil {
+			p.t.Fatalf("%s: %v", filter, err)
 		}
-		v.Release()
-		r.Close()
-		if !slices.Equal(got, want) {
-			p.t.Fatalf("%s: got %d messages, want %d", filter, len(got), len(want))
+		for rec := range records(&v) {
+			got = append(got, fmt.Sprint(rec.Seq(), p.s.table.Name(topic.ID(rec.Topic()))))
 		}
+	}
+	v.Release()
+	r.Close()
+	if !slices.Equal(got, want) {
+		p.t.Fatalf("%s: got %d messages, want %d", filter, len(got), len(want))
 	}
 }
 
@@ -328,7 +333,7 @@ func TestOnlyTheFirstPlanComesEarly(t *testing.T) {
 	p := newPlannedStream(t, fs)
 	defer p.Close(t)
 	planned := func(upTo uint64) bool {
-		_, ok, err := p.s.NextPlan(plan.Options{}, 3, upTo)
+		_, ok, err := p.s.NextPlan(PlanRequest{MinWindows: 3, UpTo: upTo})
 		must.Do(t, err)
 		return ok
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/cantus-bus/cantus/tipstore"
 )
 
+var planAll = PlanRequest{Split: plan.Options{MinStoreBytes: DefaultMinStoreBytes}, UpTo: 1000}
+
 // BenchmarkOneTopic reads the five messages of a random topic among five million, from files.
 func BenchmarkOneTopic(b *testing.B) {
 	const topics = 1_000_000
@@ -40,7 +42,7 @@ func BenchmarkOneTopic(b *testing.B) {
 				}
 			}
 			b.Run("windows", read)
-			g, _, err := f.s.NextPlan(plan.Options{MinStoreBytes: DefaultMinStoreBytes}, 1, 1000)
+			g, _, err := f.s.NextPlan(planAll)
 			must.Do(b, err)
 			must.Do(b, f.Command(1, record.KindPlan, fsm.PlanBody(g)))
 			for !f.s.history.written(g) {
@@ -61,7 +63,7 @@ func BenchmarkPlan(b *testing.B) {
 	b.ReportAllocs()
 	cpu := must.CPUTime(b)
 	for b.Loop() {
-		_, _, err := f.s.NextPlan(plan.Options{MinStoreBytes: DefaultMinStoreBytes}, 1, 1000)
+		_, _, err := f.s.NextPlan(planAll)
 		must.Do(b, err)
 	}
 	b.ReportMetric(float64((must.CPUTime(b)-cpu).Milliseconds())/float64(b.N), "cpu-ms/op")

@@ -216,10 +216,11 @@ func (w *readerWorld) planAny() {
 	gs := m.Generations()
 	_, archived := w.s.history.store.Windows()
 	r, ok := unplanned(gs, m.Windows(), min(archived, LastWindow(m).Number), 1)
+	inPlace := m.AllowsInPlace() && rapid.Bool().Draw(w.r, "in place")
 	if len(gs) > 1 && rapid.Bool().Draw(w.r, "merge") {
 		i := rapid.IntRange(0, len(gs)-2).Draw(w.r, "from")
 		j := rapid.IntRange(i+1, len(gs)-1).Draw(w.r, "to")
-		r, ok = windowRange{gs[i].FirstWindow, gs[j].LastWindow}, true
+		r, ok, inPlace = windowRange{gs[i].FirstWindow, gs[j].LastWindow}, true, false
 	}
 	if !ok {
 		return
@@ -240,6 +241,7 @@ func (w *readerWorld) planAny() {
 		FirstWindow: r.first,
 		LastWindow:  r.last,
 		Aligned:     m.Aligns(),
+		InPlace:     inPlace,
 		Plans:       plans,
 	})))
 }

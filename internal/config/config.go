@@ -65,6 +65,7 @@ type History struct {
 	WindowBytes        Size     `key:"window_bytes" default:"64MiB"`
 	WindowAge          Duration `key:"window_age" default:"10m"`
 	PlanWindows        Count    `key:"plan_windows" default:"8"`
+	InPlaceWindows     Count    `key:"in_place_windows" default:"512"`
 	StoresPerPartition Count    `key:"stores_per_partition" default:"16"`
 	RewriteRate        Size     `key:"rewrite_rate" default:"64MiB"`
 	ScrubInterval      Duration `key:"scrub_interval" default:"24h"`

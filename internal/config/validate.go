@@ -121,6 +121,7 @@ func (v *validator) history(h History) {
 		"must be between 4KiB and 4GiB")
 	v.check(h.WindowAge.Std() >= time.Second, "history.window_age", "must be at least 1s")
 	v.check(h.PlanWindows <= 1<<20, "history.plan_windows", "must be at most 1048576")
+	v.check(h.InPlaceWindows <= 4096, "history.in_place_windows", "must be at most 4096")
 	v.check(h.StoresPerPartition >= 1 && h.StoresPerPartition <= 1024,
 		"history.stores_per_partition", "must be between 1 and 1024")
 }

@@ -2,6 +2,7 @@ package workload
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/cantus-bus/cantus/internal/pause"
@@ -14,13 +15,17 @@ func historyWorkload() Workload {
 		About: "a small tip, tiny windows, frequent split plans and snapshots, and readers that start over",
 		Env: map[string]string{
 			"CANTUS_HISTORY_WINDOW_BYTES": "256KiB", "CANTUS_HISTORY_PLAN_WINDOWS": "4",
-			"CANTUS_TIP_SIZE": "8MiB", "CANTUS_TIP_CHUNK": "2MiB",
+			"CANTUS_HISTORY_IN_PLACE_WINDOWS": "16",
+			"CANTUS_TIP_SIZE":                 "8MiB", "CANTUS_TIP_CHUNK": "2MiB",
 		},
 		Start: func(_ context.Context, w *World) error {
 			topics := w.addTopics(randomTopics(w.source("topics"), "past", 80))
-			w.addPublishers(4, publisher{topics: topics, size: 4000})
+			r, weighted := w.source("past"), topics
+			if r.IntN(2) == 0 { // with one heavy topic, most windows stay in place
+				weighted = append(slices.Repeat(topics[:1], 20*len(topics)), topics...)
+			}
+			w.addPublishers(4, publisher{topics: weighted, size: 4000})
 			w.addReaders(topics, w.Cluster.Voters())
-			r := w.source("past")
 			for _, n := range w.Cluster.Voters() {
 				w.addReader(reader{pin: n, filters: randomFilters(r, topics), from: fromFirst,
 					replaceAfter: 2000})

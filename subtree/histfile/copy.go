@@ -10,8 +10,7 @@ const copyBytes = 256 << 10
 // Merge.AddPartition, and the caller must add these records next. f must hold whole windows and
 // stay open until EndPartition, which may return a CorruptError of f.
 func (w *Writer) Copy(f *File, p *Partition) (rest *Partition, err error) {
-	unsplit := len(w.stores) > 1 && len(p.sections) == 1 && p.sections[0].store == 0
-	if w.o.Format != Format2 || f.foot.format != Format2 || unsplit {
+	if w.o.Format != Format2 || f.foot.format != Format2 || !w.oneStore() && p.unsplit() {
 		return p, nil
 	}
 	rows, err := w.copyable(f, p)

@@ -71,6 +71,9 @@ type Partition struct {
 // Node returns the partition's node in the topic tree.
 func (p *Partition) Node() topic.ID { return p.node }
 
+// unsplit reports whether all records are in the first store, as they are without a plan.
+func (p *Partition) unsplit() bool { return len(p.sections) == 1 && p.sections[0].store == 0 }
+
 // volume returns the number of the partition's records, and their size with padding.
 func (p *Partition) volume() (messages, bytes uint64) {
 	for i := range p.sections {

@@ -123,7 +123,7 @@ func (w *historyWanted) missing(lists map[string]report.FileList) (list []string
 func (w *historyWanted) unwritten(lists map[string]report.FileList) (list []string) {
 	for id, l := range lists {
 		for _, g := range w.generations {
-			if !written(l.Files, g) {
+			if !g.InPlace && !written(l.Files, g) {
 				list = append(list,
 					fmt.Sprintf("node %s: behind: generation %d (windows %d to %d) is not written",
 						id, g.Number, g.FirstWindow, g.LastWindow))

@@ -57,7 +57,7 @@ func TestBehind(t *testing.T) {
 	}
 	want := historyWanted{first: 1, last: 30,
 		generations: []fsm.Generation{{Number: 1, FirstWindow: 1, LastWindow: 2, FirstSeq: 1,
-			LastSeq: 20}}}
+			LastSeq: 20}, {Number: 2, FirstSeq: 21, LastSeq: 30, InPlace: true}}}
 	for name, test := range map[string]struct {
 		list report.FileList
 		want string

@@ -226,6 +226,7 @@ func TestEveryKeyHasAnEffect(t *testing.T) {
 		"history.window_bytes":         "1MiB",
 		"history.window_age":           "1m",
 		"history.plan_windows":         "0",
+		"history.in_place_windows":     "0",
 		"history.stores_per_partition": "9",
 		"history.rewrite_rate":         "0",
 		"history.scrub_interval":       "1h",

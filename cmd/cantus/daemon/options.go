@@ -79,6 +79,7 @@ func historyPolicy(c *config.Config) cluster.HistoryPolicy {
 		WindowBytes:        uint64(c.History.WindowBytes),
 		WindowAge:          c.History.WindowAge.Std(),
 		PlanWindows:        int(c.History.PlanWindows),
+		InPlaceWindows:     int(c.History.InPlaceWindows),
 		StoresPerPartition: int(c.History.StoresPerPartition),
 	}
 	// In the configuration, 0 means no limit.
@@ -95,6 +96,9 @@ func historyPolicy(c *config.Config) cluster.HistoryPolicy {
 	}
 	if p.PlanWindows == 0 {
 		p.PlanWindows = -1 // plan only on request
+	}
+	if p.InPlaceWindows == 0 {
+		p.InPlaceWindows = -1 // rewrite all windows
 	}
 	return p
 }
