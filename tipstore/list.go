@@ -2,6 +2,7 @@ package tipstore
 
 import (
 	"iter"
+	"sort"
 	"sync/atomic"
 )
 
@@ -102,10 +103,10 @@ func (l *list) entriesIn(p *pool, r ref) uint32 {
 	}
 	b := p.ptr(r)
 	_, n := b.loadBase()
-	for b.loadDelta(n-1) == 0 {
-		n--
+	if b.loadDelta(n-1) != 0 {
+		return n
 	}
-	return n
+	return uint32(sort.Search(int(n), func(i int) bool { return b.loadDelta(uint32(i)) == 0 }))
 }
 
 // units returns all entries. Only the writer calls it.

@@ -42,7 +42,43 @@ func check(name string) string {
 		return RuleEmpty
 	case len(name) > MaxBytes:
 		return RuleTooLong
+	case plain(name):
+		return ""
 	}
+	return checkBytes(name)
+}
+
+// The classes of bytes. Letters, digits and most signs have none.
+const (
+	slashByte   = 1 << iota
+	unusualByte // a star, a control character, or not ASCII
+)
+
+var byteClass = func() (class [256]uint8) {
+	for c := range class {
+		if c < ' ' || c >= 0x7f || c == '*' {
+			class[c] = unusualByte
+		}
+	}
+	class['/'] = slashByte
+	return class
+}()
+
+// plain reports whether a name has no unusual byte, no empty segment and not too many. Its loop has
+// no branch that depends on the bytes, because a client checks the topic of each message.
+func plain(name string) bool {
+	var all, empty uint8
+	last, slashes := uint8(slashByte), 0
+	for i := range len(name) {
+		class := byteClass[name[i]]
+		all, empty, last = all|class, empty|last&class, class
+		slashes += int(class & slashByte)
+	}
+	return all&unusualByte == 0 && (empty|last)&slashByte == 0 && slashes < MaxSegments
+}
+
+// checkBytes is like check, for a name of a valid length.
+func checkBytes(name string) string {
 	ascii := true
 	start, segments := 0, 1
 	for i := 0; i < len(name); i++ {
