@@ -159,7 +159,7 @@ func RaiseVersion(ctx context.Context, n *Node) error {
 
 // PlanUpTo plans like PlanNow, as if window were the newest.
 func PlanUpTo(ctx context.Context, n *Node, window uint64) ([]fsm.Generation, error) {
-	return n.plan(ctx, stream.PlanRequest{MinWindows: 1, UpTo: window})
+	return n.plan(ctx, stream.PlanRequest{MinWindows: 1, UpTo: window, Rewrite: true})
 }
 
 // Mends returns the damaged part of the files of a node that waits for help. It returns an empty

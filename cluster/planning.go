@@ -30,7 +30,7 @@ func (l *leadership) keepPlanning(ctx context.Context) {
 	retry := task.NewRetry(l.log, "planning how history is split", 2*planInterval, planRetryMax)
 	retry.Repeat(ctx, planInterval, func() error {
 		_, err := l.plan(ctx, stream.PlanRequest{MinWindows: uint64(l.opts.History.PlanWindows),
-			UpTo: math.MaxUint64, InPlaceWindows: uint64(max(l.opts.History.InPlaceWindows, 0))})
+			UpTo: math.MaxUint64})
 		return err
 	})
 }
@@ -51,15 +51,16 @@ func (n *Node) PlanNow(ctx context.Context) ([]fsm.Generation, error) {
 	if err := n.stream.AwaitArchived(ctx, sealed); err != nil {
 		return nil, fmt.Errorf("cluster: plan: window %d is not archived yet: %w", sealed, err)
 	}
-	return n.plan(ctx, stream.PlanRequest{MinWindows: 1, UpTo: sealed})
+	return n.plan(ctx, stream.PlanRequest{MinWindows: 1, UpTo: sealed, Rewrite: true})
 }
 
-// plan commits plans as long as the stream has one for r. It sets r.Split.
+// plan commits plans as long as the stream has one for r. It fills in the options of r.
 func (n *Node) plan(ctx context.Context, r stream.PlanRequest) (made []fsm.Generation, err error) {
 	if err := n.planLock.acquire(ctx); err != nil {
 		return nil, err
 	}
 	defer n.planLock.release()
+	r.InPlaceWindows = uint64(max(n.opts.History.InPlaceWindows, 0))
 	r.Split = plan.Options{
 		Budget:        n.opts.History.StoresPerPartition,
 		MinStoreBytes: n.opts.History.MinStoreBytes,

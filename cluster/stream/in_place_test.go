@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"pgregory.net/rapid"
+
 	"github.com/cantus-bus/cantus/cluster/feed"
 	"github.com/cantus-bus/cantus/fsm"
 	"github.com/cantus-bus/cantus/internal/must"
@@ -112,7 +114,7 @@ func TestMessagesAreWrittenOnce(t *testing.T) {
 		return nil
 	})
 	p := leadingStream(t, fs, fsm.NewestVersion)
-	for _, want := range [][2]int{{inPlace, 1}, {1, 2}} { // files, and generation files created
+	for _, want := range [][2]int{{inPlace, 1}, {2, 2}} { // files, and generation files created
 		for len(p.s.HistoryFiles()) != want[0] || int(created.Load()) < want[1] {
 			p.fillWindow(numbered("a/b/%d", 4)...)
 			p.lead(2, inPlace)
@@ -154,7 +156,7 @@ func TestReadersSkipWindowsInPlace(t *testing.T) {
 // retained.
 func TestWindowsInPlaceAreMergedInTime(t *testing.T) {
 	const inPlace, total, size = 512, 4096, fsm.DefaultWindowBytes
-	for _, retained := range []uint64{500, 600, 2000, 1 << 20} {
+	for _, retained := range []uint64{480, 600, 2000, 1 << 20} {
 		var gs []fsm.Generation
 		var windows []fsm.Window
 		c, merged := keepAll, uint64(0)
@@ -183,5 +185,45 @@ func TestWindowsInPlaceAreMergedInTime(t *testing.T) {
 			t.Errorf("retention %d: %d of %d windows were merged", retained, merged, total)
 		}
 		t.Logf("retention %d: each window is written %.2f times", retained, 1+float64(merged)/total)
+	}
+}
+
+// TestAnyMixKeepsFewWindowsInPlace plans generations of any size, of which any stay in place.
+func TestAnyMixKeepsFewWindowsInPlace(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var gs []fsm.Generation
+		var windows []fsm.Window
+		c, inPlace := keepAll, rapid.Uint64Range(0, 100).Draw(t, "in place")
+		c.RetainBytes = rapid.SampledFrom([]uint64{1, 1 << 35, fsm.Unlimited}).Draw(t, "retained")
+		size := rapid.SampledFrom([]uint64{1 << 26, 1 << 32}).Draw(t, "window")
+		for _, n := range rapid.SliceOf(rapid.Uint64Range(1, 150)).Draw(t, "generations") {
+			last := uint64(len(windows))
+			for i := range n {
+				windows = append(windows, fsm.Window{Number: last + i + 1, Bytes: size})
+			}
+			gs = append(gs, fsm.Generation{FirstWindow: last + 1, LastWindow: last + n,
+				InPlace: rapid.Bool().Draw(t, "stays")})
+			for w, ok := mergeable(gs, windows, c, inPlace); ok; {
+				gs = replaced(gs, fsm.Generation{FirstWindow: w.first, LastWindow: w.last})
+				w, ok = mergeable(gs, windows, c, inPlace)
+			}
+			if got := windowsInPlace(gs); got >= max(inPlace, 1) {
+				t.Fatalf("%d windows are in place", got)
+			}
+		}
+	})
+}
+
+func TestWindowsInPlaceAreNoBacklog(t *testing.T) {
+	p := leadingStream(t, vfs.NewMem(), fsm.NewestVersion)
+	for i := range 5 {
+		if p.fillWindow("a/b"); i < 3 {
+			p.lead(1, 100)
+		}
+	}
+	p.Settled(t)
+	r := rewriter{h: p.s.history, caughtUp: 1}
+	if got, want := r.backlog(), 2/float64(r.h.o.RewriteBacklog); got != want {
+		t.Errorf("backlog %v, want %v", got, want)
 	}
 }

@@ -2,6 +2,7 @@ package stream
 
 import (
 	"math/bits"
+	"slices"
 
 	"github.com/cantus-bus/cantus/fsm"
 )
@@ -19,18 +20,24 @@ const (
 // mergeable returns the windows of adjacent generations of similar size that should become one. It
 // looks for small generations first. The size of a generation is its number of windows. Sizes are
 // similar if they have the same tier: see tierOf. Smaller generations between them are merged too.
-// Generations in place are left out until they have inPlace windows together.
+// mergeable leaves out merges that are too large. Generations in place are left alone until they
+// have inPlace windows together; then the oldest of them come first.
 func mergeable(gs []fsm.Generation, windows []fsm.Window, c fsm.StreamConfig,
 	inPlace uint64) (w windowRange, ok bool) {
-	stay := windowsInPlace(gs) < inPlace
+	fits := func(run []fsm.Generation) bool {
+		return rangeOf(run).bytes(windows) <= maxMergeBytes && !exceedsShare(run, windows, c)
+	}
+	if windowsInPlace(gs) >= max(inPlace, 1) {
+		return rangeOf(oldestInPlace(gs, fits)), true
+	}
 	for tier := 0; tier <= tierOf(uint64(len(windows))); tier++ {
 		for i := 0; i < len(gs); i++ {
 			end := i
-			for end < len(gs) && tierOf(windowsOf(gs[end])) <= tier && !(stay && gs[end].InPlace) {
+			for end < len(gs) && tierOf(windowsOf(gs[end])) <= tier && !gs[end].InPlace {
 				end++
 			}
-			if w, ok := fitting(gs[i:end], tier, windows, c); ok {
-				return w, true
+			if run := worthMerging(gs[i:end], tier); len(run) > 0 && fits(run) {
+				return rangeOf(run), true
 			}
 			i = end
 		}
@@ -38,18 +45,20 @@ func mergeable(gs []fsm.Generation, windows []fsm.Window, c fsm.StreamConfig,
 	return w, false
 }
 
-// fitting returns the windows of a part of run that is worth merging, and not too large for
-// maxMergeBytes or for the retention in c. If a part is too large, it tries its older half.
-func fitting(run []fsm.Generation, tier int, windows []fsm.Window,
-	c fsm.StreamConfig) (w windowRange, ok bool) {
-	for run = worthMerging(run, tier); len(run) > 0; {
-		w = windowRange{run[0].FirstWindow, run[len(run)-1].LastWindow}
-		if w.bytes(windows) <= maxMergeBytes && !exceedsShare(run, windows, c) {
-			return w, true
-		}
-		run = worthMerging(run[:len(run)/2], tier)
+// oldestInPlace returns the oldest generation in place, which must exist, and as many of the
+// adjacent ones in place as fit.
+func oldestInPlace(gs []fsm.Generation, fits func([]fsm.Generation) bool) []fsm.Generation {
+	gs = gs[slices.IndexFunc(gs, func(g fsm.Generation) bool { return g.InPlace }):]
+	n := 1
+	for n < len(gs) && gs[n].InPlace && fits(gs[:n+1]) {
+		n++
 	}
-	return w, false
+	return gs[:n]
+}
+
+// rangeOf returns the windows of adjacent generations.
+func rangeOf(run []fsm.Generation) windowRange {
+	return windowRange{run[0].FirstWindow, run[len(run)-1].LastWindow}
 }
 
 // windowsInPlace returns the number of windows in generations that are in place.

@@ -27,6 +27,7 @@ type PlanRequest struct {
 	// InPlaceWindows is how many windows may stay in place before they are merged. 0 means that all
 	// are rewritten.
 	InPlaceWindows uint64
+	Rewrite        bool // no new generation is in place
 }
 
 // NextPlan returns the generation to commit next, or false if there is nothing to plan. The
@@ -43,7 +44,7 @@ func (s *Stream) NextPlan(r PlanRequest) (g fsm.Generation, ok bool, err error) 
 		r.MinWindows = 1
 	}
 	w, ok := unplanned(gs, windows, archived, r.MinWindows)
-	mayStay := ok && r.InPlaceWindows > 0 && s.machine.AllowsInPlace()
+	mayStay := ok && !r.Rewrite && r.InPlaceWindows > 0 && s.machine.AllowsInPlace()
 	if !ok {
 		w, ok = mergeable(gs, windows, config, r.InPlaceWindows)
 	}

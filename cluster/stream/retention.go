@@ -64,7 +64,7 @@ func exceedsShare(run []fsm.Generation, windows []fsm.Window, c fsm.StreamConfig
 			to = w.LastTime
 		}
 	}
-	bytes := windowRange{first.FirstWindow, last.LastWindow}.bytes(windows)
+	bytes := rangeOf(run).bytes(windows)
 	return to-from > c.RetainAge/mergeShare || bytes > c.RetainBytes/mergeShare ||
 		last.LastSeq-first.FirstSeq+1 > c.RetainCount/mergeShare
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sort"
 
 	"github.com/cantus-bus/cantus/fsm"
 	"github.com/cantus-bus/cantus/internal/faults"
@@ -41,6 +42,7 @@ func (r *rewriter) run(ctx context.Context) {
 	_, r.caughtUp = r.h.store.Windows()
 	for ctx.Err() == nil {
 		if err := r.writeMissing(ctx); err != nil {
+			_, r.caughtUp = r.h.store.Windows() // hurry does not help against errors
 			r.retry.Note(err)
 			r.retry.Pause(ctx)
 			continue
@@ -84,11 +86,14 @@ func (r *rewriter) writeMissing(ctx context.Context) (first error) {
 	return first
 }
 
-// backlog returns the windows that were archived since the rewriter fell behind, as a share of what
-// may wait.
+// backlog returns the windows that were archived since the rewriter fell behind and do not stay in
+// place, as a share of what may wait.
 func (r *rewriter) backlog() float64 {
 	_, archived := r.h.store.Windows()
-	return float64(archived-min(archived, r.caughtUp)) / float64(r.h.o.RewriteBacklog)
+	gs := r.h.machine.Generations()
+	since := sort.Search(len(gs), func(i int) bool { return gs[i].FirstWindow > r.caughtUp })
+	waiting := archived - min(archived, r.caughtUp+windowsInPlace(gs[since:]))
+	return float64(waiting) / float64(r.h.o.RewriteBacklog)
 }
 
 // missing reports whether the generation can be written and is not written yet.
