@@ -9,20 +9,27 @@ import (
 	"github.com/cantus-bus/cantus/jepsen/history"
 )
 
+// tinyHistory returns the configuration of a small tip and tiny windows. Old builds know it too.
+func tinyHistory() map[string]string {
+	return map[string]string{
+		"CANTUS_HISTORY_WINDOW_BYTES": "256KiB", "CANTUS_HISTORY_PLAN_WINDOWS": "4",
+		"CANTUS_TIP_SIZE": "8MiB", "CANTUS_TIP_CHUNK": "2MiB",
+	}
+}
+
 func historyWorkload() Workload {
+	env := tinyHistory()
+	env["CANTUS_HISTORY_IN_PLACE_WINDOWS"] = "16"
 	return Workload{
 		Name:  "history",
 		About: "a small tip, tiny windows, frequent split plans and snapshots, and readers that start over",
-		Env: map[string]string{
-			"CANTUS_HISTORY_WINDOW_BYTES": "256KiB", "CANTUS_HISTORY_PLAN_WINDOWS": "4",
-			"CANTUS_HISTORY_IN_PLACE_WINDOWS": "16",
-			"CANTUS_TIP_SIZE":                 "8MiB", "CANTUS_TIP_CHUNK": "2MiB",
-		},
+		Env:   env,
 		Start: func(_ context.Context, w *World) error {
-			topics := w.addTopics(randomTopics(w.source("topics"), "past", 80))
+			const heavy = "past0/heavy" // alone in its partition
+			topics := w.addTopics(append(randomTopics(w.source("topics"), "past", 80), heavy))
 			r, weighted := w.source("past"), topics
-			if r.IntN(2) == 0 { // with one heavy topic, most windows stay in place
-				weighted = append(slices.Repeat(topics[:1], 20*len(topics)), topics...)
+			if r.IntN(2) == 0 { // most windows then stay in place
+				weighted = append(slices.Repeat([]string{heavy}, 20*len(topics)), topics...)
 			}
 			w.addPublishers(4, publisher{topics: weighted, size: 4000})
 			w.addReaders(topics, w.Cluster.Voters())

@@ -21,7 +21,7 @@ func upgradeWorkload() Workload {
 		Name:    "upgrade",
 		About:   "a stream while one node after the other is upgraded from an old build to the new one",
 		Upgrade: true,
-		Env:     historyWorkload().Env,
+		Env:     tinyHistory(),
 		Start: func(_ context.Context, w *World) error {
 			topics := w.addTopics(randomTopics(w.source("topics"), "upgrade", 50))
 			w.addPublishers(4, publisher{topics: topics, size: 2000})
