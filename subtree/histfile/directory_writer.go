@@ -78,10 +78,10 @@ func (t *topicWriter) addEntry(e *entry, base uint32) {
 func (t *topicWriter) appendRun(b []byte) []byte {
 	word := uint64(t.runFirst-t.runEnd) << 1
 	if t.runLast == t.runFirst {
-		return appendUvarint(b, word)
+		return binary.AppendUvarint(b, word)
 	}
-	b = appendUvarint(b, word|1)
-	return appendUvarint(b, uint64(t.runLast-t.runFirst-1))
+	b = binary.AppendUvarint(b, word|1)
+	return binary.AppendUvarint(b, uint64(t.runLast-t.runFirst-1))
 }
 
 // appendPage appends a directory page with the first of the topics, as many as fit. It returns the
@@ -94,15 +94,13 @@ func (w *Writer) appendPage(
 	for _, id := range topics {
 		t := &w.topics[w.byTopic[id]]
 		sec := sectionOf[t.store]
-		b = appendUvarint(b, uint64(t.topic-before))
-		b = appendUvarint(b, uint64(sec))
-		b = appendUvarint(b, t.messages)
-		b = appendUvarint(b, t.bytes)
-		b = appendUvarint(b, t.last-part.sections[sec].first)
-		b = appendUvarint(b, uint64(t.runCount)+1)
-		if t.runCount > 0 {
-			b = append(b, t.runs...)
-		}
+		b = binary.AppendUvarint(b, uint64(t.topic-before))
+		b = binary.AppendUvarint(b, uint64(sec))
+		b = binary.AppendUvarint(b, t.messages)
+		b = binary.AppendUvarint(b, t.bytes)
+		b = binary.AppendUvarint(b, t.last-part.sections[sec].first)
+		b = binary.AppendUvarint(b, uint64(t.runCount)+1)
+		b = append(b, t.runs...)
 		b = t.appendRun(b)
 		before = t.topic
 		row.entries++
@@ -112,12 +110,4 @@ func (w *Writer) appendPage(
 	}
 	row.size, row.crc = uint32(len(b)), checksum(b)
 	return b, row
-}
-
-// appendUvarint is binary.AppendUvarint, but faster for the small numbers that fill a directory.
-func appendUvarint(b []byte, x uint64) []byte {
-	if x < 0x80 {
-		return append(b, byte(x))
-	}
-	return binary.AppendUvarint(b, x)
 }
