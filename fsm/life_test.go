@@ -154,9 +154,12 @@ func TestPlansNeedTheirVersion(t *testing.T) {
 		g.Number, g.FirstWindow, g.LastWindow = 1, 1, 1
 		for version := uint64(1); version <= needs; version++ {
 			m.command(record.KindVersion, 1, VersionBody(version))
-			r := m.command(record.KindPlan, 1, PlanBody(g))
-			if (r.Code == OK) != (version == needs) {
-				t.Fatalf("%+v in version %d: %v", g, version, r.Code)
+			want := Invalid
+			if version == needs {
+				want = OK
+			}
+			if r := m.command(record.KindPlan, 1, PlanBody(g)); r.Code != want {
+				t.Fatalf("%+v in version %d: %v, want %v", g, version, r.Code, want)
 			}
 		}
 		restored := newMachineTest(t, 1, 1).m
