@@ -13,7 +13,7 @@ const maxSieved = 8191
 
 // NoteTopics notes in memory which topics each window of a range has. Then readers of other topics
 // skip these windows without opening them. NoteTopics leaves out windows that are noted already,
-// damaged, or part of a generation.
+// damaged, or rewritten.
 func (s *Store) NoteTopics(first, last uint64) error {
 	for _, f := range s.snapshot() {
 		if f.Meta.Kind != KindWindow || f.Meta.Number < first || f.Meta.Number > last ||

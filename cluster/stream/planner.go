@@ -68,7 +68,7 @@ func (s *Stream) NextPlan(r PlanRequest) (g fsm.Generation, ok bool, err error) 
 	return g, true, err
 }
 
-// lastBefore returns the last generation that begins with a window or before it, or nil.
+// lastBefore returns the last generation that does not begin after a window, or nil.
 func lastBefore(gs []fsm.Generation, window uint64) (last *fsm.Generation) {
 	for i := range gs {
 		if gs[i].FirstWindow <= window {

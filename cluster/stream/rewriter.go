@@ -33,7 +33,8 @@ type rewriter struct {
 	pace  pace
 	brake brake
 	retry *task.Retry
-	// caughtUp is the last archived window at the last time that no generation was missing.
+	// caughtUp is the window after which the backlog begins. It moves to the newest archived one at
+	// the start, after an error, and whenever no generation is missing.
 	caughtUp uint64
 }
 

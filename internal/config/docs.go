@@ -52,8 +52,8 @@ var docs = map[string]string{
 	"history.plan_windows": "Number of sealed windows after which the leader plans how to split " +
 		"them into stores. 0: only on request.",
 	"history.in_place_windows": "Number of windows that are not rewritten if they were sealed " +
-		"into the right stores. When there are so many, they are merged. Fewer make a rare topic " +
-		"faster to read, and more save writes. 0: all windows are rewritten.",
+		"into the right stores. When there are so many, they are merged. A higher number saves " +
+		"writes, but slows some reads. 0: all windows are rewritten.",
 	"history.stores_per_partition": "Number of stores that each partition adds to the budget of " +
 		"a plan. A partition is all topics with the same first two segments. All partitions " +
 		"share the budget.",
