@@ -18,7 +18,7 @@ func (a *app) benchCmd() *cobra.Command {
 		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(a.benchPublishCmd(), a.benchTipCmd(), a.benchSplitCmd(), a.benchRecoverCmd(),
-		a.benchProcessorCmd(), a.benchGroupCmd())
+		a.benchProcessorCmd(), a.benchCheckpointCmd(), a.benchGroupCmd())
 	return cmd
 }
 

@@ -37,8 +37,7 @@ end. Nothing else may publish to these topics meanwhile.`,
 			if err == nil {
 				err = a.printProcessed(r)
 			}
-			_, removal := a.removeProcessor(context.WithoutCancel(cmd.Context()), o.Name, 0)
-			return errors.Join(err, leftBehind("processor", o.Name, removal))
+			return a.endBenchProcessor(cmd.Context(), o.Name, err)
 		},
 	}
 	f := cmd.Flags()
@@ -49,6 +48,12 @@ end. Nothing else may publish to these topics meanwhile.`,
 	bound(f, "size", &o.Size, 1, client.MaxPayload)
 	bound(f, "topics", &o.Topics, 1, load.MaxTopics)
 	return cmd
+}
+
+// endBenchProcessor removes the processor of a benchmark that has ended with err.
+func (a *app) endBenchProcessor(ctx context.Context, name string, err error) error {
+	_, removal := a.removeProcessor(context.WithoutCancel(ctx), name, 0)
+	return errors.Join(err, leftBehind("processor", name, removal))
 }
 
 func (a *app) printProcessed(r load.ProcessResult) error {
