@@ -26,5 +26,5 @@
 // shared/data beside the module. CANTUS_E2E_SEED=n repeats one run of the property test.
 //
 // The benchmarks run a node as a separate process. They build its binary, unless CANTUS_E2E_BINARY
-// is the absolute path of one.
+// is the absolute path of one. BenchmarkPairs compares it with an earlier build.
 package e2e
