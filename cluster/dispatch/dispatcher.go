@@ -89,7 +89,7 @@ func (d *Dispatcher) loopOf(name string) *loop {
 
 // Fetch returns the lease of a valid fetch. It has no jobs if none is ready within wait. If this
 // fetch was served before, Fetch returns what is left of that lease. The error is that of ctx, a
-// *stream.Refusal, or one of reading the stream; the caller may then try again.
+// *stream.Refusal, or that no job of the lease can be read; the caller may then try again.
 func (d *Dispatcher) Fetch(ctx context.Context, name string, f group.Fetch,
 	wait time.Duration) (group.Lease, error) {
 	l := d.loopOf(name)
@@ -104,7 +104,7 @@ func (d *Dispatcher) Fetch(ctx context.Context, name string, f group.Fetch,
 	}
 	select {
 	case <-w.done:
-		return l.messages.lease(ctx, w.token, w.jobs)
+		return l.lease(w)
 	case <-l.ctx.Done():
 		return group.Lease{}, d.notServed(name)
 	case <-ctx.Done():

@@ -28,21 +28,23 @@ const lease = time.Minute
 type fixture struct {
 	*testing.T
 	b       *transporttest.Broker
+	disk    *vfs.Mem
 	fetches uint64
 }
 
 func run(t *testing.T, test func(*fixture)) {
 	bubble.Test(t, t.Name(), func(t *testing.T) {
+		disk := vfs.NewMem()
 		b, err := transporttest.New(stream.Options{
 			Tip:     tipstore.Options{SizeBytes: 1 << 20, ChunkBytes: 256 << 10},
-			History: &stream.HistoryOptions{Dir: "history", FS: vfs.NewMem()}})
+			History: &stream.HistoryOptions{Dir: "history", FS: disk}})
 		must.Do(t, err)
 		defer func() { must.Do(t, b.Close()) }() // which fails if a reader is still open
 		_, err = b.Command(t.Context(), record.KindConfig,
 			fsm.ConfigBody(fsm.StreamConfig{ProducerLease: 1, WindowBytes: 128 << 10}))
 		must.Do(t, err)
 		synctest.Wait()
-		test(&fixture{T: t, b: b})
+		test(&fixture{T: t, b: b, disk: disk})
 	})
 }
 
@@ -307,5 +309,39 @@ func TestLogRefuses(t *testing.T) {
 		f.settle(fsm.Late, group.Ack, first)
 		f.settle(fsm.OK, group.Term, l)
 		f.wantLease(time.Second, "b")
+	})
+}
+
+// A job whose message cannot be read must not keep others from their members or their dead letters.
+func TestUnreadableJob(t *testing.T) {
+	run(t, func(f *fixture) {
+		f.create(0, "in")
+		f.publish("in", "a")
+		f.wantLease(0, "a")
+		f.pushOut()
+		f.disk.SetHook(func(op vfs.Op, _ string) error {
+			if op == vfs.OpRead {
+				return errors.New("a bad sector")
+			}
+			return nil
+		})
+		time.Sleep(lease + time.Second)
+		f.publish("in", "b")
+		l := f.wantLease(0, "b") // "a" is in this lease too
+		l.Jobs = append(l.Jobs, group.Delivery{Seq: 1})
+		f.settle(fsm.OK, group.Term, l)
+		g := f.b.Stream().Machine().Groups().Get("g")
+		wantDying := func(want int) {
+			f.Helper()
+			time.Sleep(5 * time.Second)
+			if n := g.Summary().Dying; n != want {
+				f.Fatalf("%d jobs wait for their dead letters, want %d", n, want)
+			}
+		}
+		wantDying(1)
+		f.disk.SetHook(nil)
+		wantDying(0)
+		f.execute(fsm.OK, group.Command{Op: group.Redrive})
+		f.wantLease(0, "b", "a")
 	})
 }

@@ -1,8 +1,10 @@
 package dispatch
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -20,37 +22,62 @@ const (
 	letterHeaders = 6
 )
 
-// bury publishes the dead letters of some dead jobs, and finishes these jobs in the same entry.
+// letter is a dead letter that is not published yet.
+type letter struct {
+	headers []record.Header
+	payload []byte
+}
+
+// bury publishes the dead letters of some dead jobs, and finishes these jobs in the same entry. If
+// some cannot be read, it buries the others and returns an error too.
 func (l *loop) bury() (buried bool, err error) {
 	s := l.group.Summary()
 	if s.Dying == 0 {
+		clear(l.unreadable)
 		return false, nil
 	}
 	c := group.Command{Op: group.Bury, Name: l.group.Name(), Version: s.Version}
-	var messages []stream.Message
-	jobs, bytes := l.group.Dying(maxLetters), 0
-	for i := range jobs {
-		if bytes += int(jobs[i].Size); i > 0 && bytes > maxLetterBytes {
+	var letters []letter
+	var unread error
+	bytes := 0
+	for _, j := range l.dying() {
+		if bytes += int(j.Size); len(letters) > 0 && bytes > maxLetterBytes {
 			break
 		}
-		m, err := l.messages.of(l.ctx, &jobs[i])
+		m, err := l.messages.of(l.ctx, &j)
 		if err != nil {
-			return false, err
+			l.unreadable[j.Seq], unread = true, cmp.Or(unread, err)
+			continue
 		}
-		c.Seqs, messages = append(c.Seqs, jobs[i].Seq), append(messages, m)
+		c.Seqs = append(c.Seqs, j.Seq)
+		letters = append(letters, letter{letterOf(c.Name, &j, m), m.Record.Payload()})
+	}
+	if len(letters) == 0 {
+		return false, unread
 	}
 	var b record.BatchBuilder
 	b.ResetCommand(nil, c.Append(nil))
-	for i, m := range messages {
-		err := b.Add(record.NewTopic, letterOf(c.Name, &jobs[i], m), m.Record.Payload())
-		if err != nil {
+	for _, m := range letters {
+		if err := b.Add(record.NewTopic, m.headers, m.payload); err != nil {
 			return false, err
 		}
 	}
 	if err := l.commit(&c, &b, s.Config.DeadLetters); err != nil {
 		return false, fmt.Errorf("publish dead letters to %s: %w", s.Config.DeadLetters, err)
 	}
-	return true, nil
+	return true, unread
+}
+
+// dying returns the next dead jobs, by seq. Those that could not be read come again only when there
+// are no others.
+func (l *loop) dying() []groups.JobInfo {
+	jobs := slices.DeleteFunc(l.group.Dying(maxLetters+len(l.unreadable)),
+		func(j groups.JobInfo) bool { return l.unreadable[j.Seq] })
+	if len(jobs) == 0 {
+		clear(l.unreadable)
+		return l.group.Dying(maxLetters)
+	}
+	return jobs[:min(len(jobs), maxLetters)]
 }
 
 // letterOf returns the headers of a job's dead letter. If there is no room for all of the message's

@@ -55,11 +55,14 @@ type loop struct {
 	waiters []*waiter // oldest first
 	fed     time.Time // when the last Feed was committed
 	tick    time.Time // when the next lease or delay ends; zero if there is none
+	// unreadable has the seqs of the dead jobs that could not be read. They wait behind the others.
+	unreadable map[uint64]bool
 }
 
 func newLoop(ctx context.Context, o *Options, g *groups.Group) *loop {
 	l := &loop{o: o, group: g, arrivals: make(chan *waiter, maxFetches),
-		wake: make(chan struct{}, 1), messages: &messages{stream: o.Stream}}
+		wake: make(chan struct{}, 1), messages: &messages{stream: o.Stream},
+		unreadable: map[uint64]bool{}}
 	l.ctx, l.stop = context.WithCancel(ctx)
 	l.scanner = scanner{stream: o.Stream, group: g, messages: l.messages,
 		wake: func() { task.Kick(l.wake) }}
@@ -110,6 +113,20 @@ func (l *loop) answer(timeouts bool) {
 		}
 		return served || w.ctx.Err() != nil
 	})
+}
+
+// lease returns the lease of a waiter that is done. It leaves out the jobs that cannot be read, so
+// that the others do not lose a delivery with them. It is safe for concurrent use.
+func (l *loop) lease(w *waiter) (group.Lease, error) {
+	jobs, err := l.messages.deliveries(w.ctx, w.jobs)
+	if err != nil {
+		if len(jobs) == 0 || w.ctx.Err() != nil {
+			return group.Lease{}, err
+		}
+		l.o.Log.Warn("jobs that cannot be read lose a delivery", "group", l.group.Name(), "jobs",
+			len(w.jobs)-len(jobs), "error", err)
+	}
+	return group.Lease{Token: w.token, Jobs: jobs}, nil
 }
 
 // feed commits new jobs, fetches and the passing of time, if there is any of them. It reports

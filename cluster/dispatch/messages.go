@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -72,17 +73,19 @@ func (m *messages) of(ctx context.Context, j *groups.JobInfo) (stream.Message, e
 	return message, nil
 }
 
-// lease returns jobs with their messages.
-func (m *messages) lease(ctx context.Context, token uint64, jobs []groups.JobInfo) (group.Lease,
-	error) {
-	l := group.Lease{Token: token, Jobs: make([]group.Delivery, len(jobs))}
+// deliveries returns jobs with their messages. It leaves out those that cannot be read, and returns
+// the first such error.
+func (m *messages) deliveries(ctx context.Context, jobs []groups.JobInfo) (list []group.Delivery,
+	failed error) {
+	list = make([]group.Delivery, 0, len(jobs))
 	for i := range jobs {
 		message, err := m.of(ctx, &jobs[i])
 		if err != nil {
-			return group.Lease{}, err
+			failed = cmp.Or(failed, err)
+			continue
 		}
-		l.Jobs[i] = group.Delivery{Seq: jobs[i].Seq, Attempt: jobs[i].Attempts,
-			Topic: message.Topic, Record: message.Record}
+		list = append(list, group.Delivery{Seq: jobs[i].Seq, Attempt: jobs[i].Attempts,
+			Topic: message.Topic, Record: message.Record})
 	}
-	return l, nil
+	return list, failed
 }
