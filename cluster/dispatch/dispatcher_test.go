@@ -345,3 +345,17 @@ func TestUnreadableJob(t *testing.T) {
 		f.wantLease(0, "b", "a")
 	})
 }
+
+// A group must know its own dead letters after their topic has changed.
+func TestTopicOfDeadLettersChanges(t *testing.T) {
+	run(t, func(f *fixture) {
+		f.create(0, "**")
+		f.publish("in", "a")
+		l := f.wantLease(0, "a")
+		config := f.b.Stream().Machine().Groups().Get("g").Summary().Config
+		config.DeadLetters = "in"
+		f.execute(fsm.OK, group.Command{Op: group.Configure, Config: config})
+		f.settle(fsm.OK, group.Term, l)
+		f.wantLease(time.Second)
+	})
+}

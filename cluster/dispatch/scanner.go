@@ -57,8 +57,9 @@ func (s *scanner) fill(c *group.Command, state *groups.Summary, lacks int) (err 
 	if s.more = false; lacks <= 0 {
 		return nil
 	}
+	s.config = state.Config // the topic for dead letters may have changed
 	if s.reader == nil {
-		s.config, s.version = state.Config, state.Version
+		s.version = state.Version
 		s.filters, _ = topic.ParseFilters(s.config.Filters) // the state machine has checked them
 		if s.reader, err = s.open(s.filters, state.Cursor+1, s.wake); err != nil {
 			return err
