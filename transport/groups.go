@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/cantus-bus/cantus/fsm"
 	"github.com/cantus-bus/cantus/fsm/groups"
 	"github.com/cantus-bus/cantus/internal/fields"
 	"github.com/cantus-bus/cantus/internal/group"
@@ -17,8 +18,7 @@ const maxFetchWait = 30 * time.Second
 // DescribeGroup returns a group with everything that was committed before the call. Every error is
 // a *wire.Error.
 func DescribeGroup(ctx context.Context, b Broker, name string) (*groups.Group, error) {
-	q := wire.Query{Linearizable: true, WaitMS: uint32(describeWait.Milliseconds())}
-	if err := catchUp(ctx, b, &q); err != nil {
+	if err := barrier(ctx, b); err != nil {
 		return nil, err
 	}
 	g := b.Stream().Machine().Groups().Get(name)
@@ -41,13 +41,7 @@ func ExecuteGroup(ctx context.Context, b Broker, c *group.Command) (detail uint6
 
 // checkGroups returns an error if a node of the cluster may be too old for groups.
 func checkGroups(b Broker) *wire.Error {
-	m := b.Stream().Machine()
-	if m.AllowsGroups() {
-		return nil
-	}
-	return coded(wire.CodeUnavailable,
-		"cluster version %d has no groups: it rises when all nodes run a build that has them",
-		m.ClusterVersion())
+	return checkFeature(b, "groups", (*fsm.Machine).AllowsGroups)
 }
 
 // fetch answers a wire.CallFetch.
@@ -57,21 +51,13 @@ func (c *conn) fetch(call *wire.Call) (r wire.Return, err error) {
 	if err := errors.Join(d.End(), f.Validate()); err != nil {
 		return r, wireErrorOr(err, wire.CodeInvalid)
 	}
-	ctx, cancel := context.WithCancel(c.ctx)
-	defer cancel()
-	defer context.AfterFunc(c.leaving, cancel)()
 	wait := time.Duration(min(call.Size, uint64(maxFetchWait)))
-	lease, err := c.broker.Fetch(ctx, call.Name, f, wait)
-	if err != nil {
-		return r, waitErrorOr(ctx, err)
+	lease, err := c.broker.Fetch(c.leaving, call.Name, f, wait)
+	switch {
+	case err == nil:
+		return wire.Return{Data: lease.Append(nil)}, nil
+	case c.leaving.Err() != nil:
+		return r, shuttingDown()
 	}
-	return wire.Return{Data: lease.Append(nil)}, nil
-}
-
-// waitErrorOr returns err, unless it is there because the connection or the node is closing.
-func waitErrorOr(ctx context.Context, err error) error {
-	if ctx.Err() != nil {
-		return shuttingDown()
-	}
-	return err
+	return r, err
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/cantus-bus/cantus/internal/wire"
 )
 
-// describeWait is how long Describe waits for the leader.
+// describeWait is how long barrier waits for the leader.
 const describeWait = 5 * time.Second
 
 // saveAttempts is how often a command that saves a file is proposed, if it expires.
@@ -24,11 +24,10 @@ const saveAttempts = 3
 // Describe returns a processor with everything that was committed before the call. Every error is a
 // *wire.Error.
 func Describe(ctx context.Context, b Broker, name string) (*processors.Processor, error) {
-	q := wire.Query{Linearizable: true, WaitMS: uint32(describeWait.Milliseconds())}
-	if err := catchUp(ctx, b, &q); err != nil {
+	if err := barrier(ctx, b); err != nil {
 		return nil, err
 	}
-	if e := checkCommands(b); e != nil {
+	if e := checkProcessors(b); e != nil {
 		return nil, e
 	}
 	p := b.Stream().Machine().Processor(name)
@@ -38,15 +37,26 @@ func Describe(ctx context.Context, b Broker, name string) (*processors.Processor
 	return p, nil
 }
 
-// checkCommands returns an error if a node of the cluster may be too old for commands.
-func checkCommands(b Broker) *wire.Error {
+// barrier waits until everything that was committed before the call is applied.
+func barrier(ctx context.Context, b Broker) error {
+	q := wire.Query{Linearizable: true, WaitMS: uint32(describeWait.Milliseconds())}
+	return catchUp(ctx, b, &q)
+}
+
+// checkProcessors returns an error if a node of the cluster may be too old for processors.
+func checkProcessors(b Broker) *wire.Error {
+	return checkFeature(b, "processors", (*fsm.Machine).AllowsCommands)
+}
+
+// checkFeature returns an error unless the version of the cluster allows a feature.
+func checkFeature(b Broker, name string, allows func(*fsm.Machine) bool) *wire.Error {
 	m := b.Stream().Machine()
-	if m.AllowsCommands() {
+	if allows(m) {
 		return nil
 	}
 	return coded(wire.CodeUnavailable,
-		"cluster version %d has no processors: it rises when all nodes run a build that has them",
-		m.ClusterVersion())
+		"cluster version %d has no %s: it rises when all nodes run a build that has them",
+		m.ClusterVersion(), name)
 }
 
 // ReadState fills p with bytes of the state of a checkpoint, from offset on, and returns their
@@ -88,7 +98,7 @@ func Execute(ctx context.Context, b Broker, c *processor.Command) error {
 	if err := c.Validate(); err != nil {
 		return wireErrorOr(err, wire.CodeInvalid)
 	}
-	if e := checkCommands(b); e != nil {
+	if e := checkProcessors(b); e != nil {
 		return e
 	}
 	if c.IsFile() {
@@ -152,7 +162,7 @@ func (c *conn) checkCommand(batch record.Batch) (refusal *wire.Error, fatal erro
 				processor.MaxInline)
 		}
 	}
-	return checkCommands(c.broker), nil
+	return checkProcessors(c.broker), nil
 }
 
 // call answers a CALL. Like a query, it runs in a helper.
