@@ -18,12 +18,14 @@ import (
 	"github.com/cantus-bus/cantus/internal/task"
 )
 
-// Options are what a Dispatcher needs. All fields are required.
+// Options are what a Dispatcher needs. All exported fields are required.
 type Options struct {
 	Stream *stream.Stream
 	Submit func(context.Context, *publish.Submission) error
 	Clock  func() time.Time // that of the log's entries
 	Log    hclog.Logger
+
+	maxJobs int // group.MaxJobs; only tests lower it
 }
 
 // Dispatcher serves all groups while Run runs. All methods are safe for concurrent use.
@@ -41,6 +43,7 @@ type Dispatcher struct {
 
 // New returns the dispatcher of a stream. A stream can have only one.
 func New(o Options) *Dispatcher {
+	o.maxJobs = group.MaxJobs
 	d := &Dispatcher{o: o, table: o.Stream.Machine().Groups()}
 	d.mu.byName = map[string]*loop{}
 	d.table.Watch(func(name string) {

@@ -359,3 +359,22 @@ func TestTopicOfDeadLettersChanges(t *testing.T) {
 		f.wantLease(time.Second)
 	})
 }
+
+// A group with the most unfinished jobs reads no further until some end, and skips nothing.
+func TestLimitOfJobs(t *testing.T) {
+	run(t, func(f *fixture) {
+		f.b.SetMaxJobs(2)
+		f.create(0, "in")
+		for _, payload := range []string{"a", "b", "c", "d", "e"} {
+			f.publish("in", payload)
+		}
+		l := f.wantLease(0, "a", "b")
+		f.wantLease(time.Second)
+		f.wantFewEntries(0, lease/2)
+		l.Jobs = l.Jobs[1:]
+		for _, next := range []string{"c", "d", "e"} {
+			f.settle(fsm.OK, group.Ack, l)
+			l = f.wantLease(0, next)
+		}
+	})
+}

@@ -64,7 +64,7 @@ func newLoop(ctx context.Context, o *Options, g *groups.Group) *loop {
 		wake: make(chan struct{}, 1), messages: &messages{stream: o.Stream},
 		unreadable: map[uint64]bool{}}
 	l.ctx, l.stop = context.WithCancel(ctx)
-	l.scanner = scanner{stream: o.Stream, group: g, messages: l.messages,
+	l.scanner = scanner{stream: o.Stream, group: g, messages: l.messages, maxJobs: o.maxJobs,
 		wake: func() { task.Kick(l.wake) }}
 	return l
 }

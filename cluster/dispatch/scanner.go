@@ -29,6 +29,7 @@ type scanner struct {
 	stream   *stream.Stream
 	group    *groups.Group
 	messages *messages
+	maxJobs  int // with so many, only parked keys get new ones
 	wake     func()
 
 	config  group.Config
@@ -66,7 +67,7 @@ func (s *scanner) fill(c *group.Command, state *groups.Summary, lacks int) (err 
 		}
 	}
 	starved := s.group.Starved(maxRefills)
-	if room := group.MaxJobs - state.Jobs; room > 0 {
+	if room := s.maxJobs - state.Jobs; room > 0 {
 		s.reader.Arm()
 		head, count := s.head(), min(max(2*lacks, minScan), maxScan, room)
 		c.Jobs, err = s.read(s.reader, head, count, func(key uint32) bool {

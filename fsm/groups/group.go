@@ -84,6 +84,8 @@ type letter struct {
 // in proportion to what they return, so they do not hold up the log.
 type Group struct {
 	name string
+	// maxJobs and maxLetters are group.MaxJobs and the constant maxLetters. Only tests lower them.
+	maxJobs, maxLetters int
 
 	// mu guards the fields below. The goroutine that applies the log needs it only to write.
 	mu     sync.Mutex
@@ -108,8 +110,9 @@ type Group struct {
 }
 
 func newGroup(name string) *Group {
-	g := &Group{name: name, jobs: map[uint64]*job{}, keys: map[uint32]*key{},
-		members: map[string]*member{}, parked: map[uint32]*key{}, starved: map[uint32]*key{}}
+	g := &Group{name: name, maxJobs: group.MaxJobs, maxLetters: maxLetters,
+		jobs: map[uint64]*job{}, keys: map[uint32]*key{}, members: map[string]*member{},
+		parked: map[uint32]*key{}, starved: map[uint32]*key{}}
 	for s := range g.byStage {
 		g.byStage[s] = heap{place: 1, byDue: stage(s) == delayed || stage(s) == leased}
 	}

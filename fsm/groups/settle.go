@@ -82,7 +82,7 @@ func (g *Group) bury(c *group.Command, s *Stream) Verdict {
 		g.letters = append(g.letters, letter{s.Last + 1 + uint64(i), j.Key, uint32(s.Records[i])})
 		g.finish(j, s.Now)
 	}
-	g.letters = g.letters[max(len(g.letters)-maxLetters, 0):]
+	g.letters = g.letters[max(len(g.letters)-g.maxLetters, 0):]
 	return Done
 }
 
@@ -101,7 +101,7 @@ func (g *Group) redrive(seqs []uint64, now int64) (n uint64) {
 	kept := g.letters[:0]
 	for _, l := range g.letters {
 		_, named := slices.BinarySearch(seqs, l.seq)
-		if !named && len(seqs) > 0 || len(g.jobs) >= group.MaxJobs || g.jobs[l.seq] != nil {
+		if !named && len(seqs) > 0 || len(g.jobs) >= g.maxJobs || g.jobs[l.seq] != nil {
 			kept = append(kept, l)
 			continue
 		}

@@ -144,6 +144,31 @@ func TestRedrive(t *testing.T) {
 	}
 }
 
+func TestLimitsOfRedrive(t *testing.T) {
+	f := newFixture(t)
+	f.group().maxJobs, f.group().maxLetters = 2, 3
+	wantLetters := func(want ...uint64) {
+		t.Helper()
+		if _, got := f.group().Letters(1, 10); !slices.Equal(got, want) {
+			t.Fatalf("the dead letters are %v, want %v", got, want)
+		}
+	}
+	for seq := range uint64(4) {
+		f.add(1, group.Job{})
+		f.giveUp(seq + 1)
+	}
+	wantLetters(1002, 1003, 1004)
+	if n := f.do(group.Command{Op: group.Redrive}); n != 2 {
+		t.Errorf("%d jobs were redriven, want 2", n)
+	}
+	wantLetters(1004)
+	token, _ := f.wantLease("m", 1002, 1003)
+	f.settle(group.Ack, token, 1002)
+	f.do(group.Command{Op: group.Redrive})
+	wantLetters()
+	f.wantLease("m", 1004)
+}
+
 func TestBytesOfLease(t *testing.T) {
 	f := newFixture(t)
 	f.add(2, group.Job{Size: group.MaxLeaseBytes / 2})
