@@ -43,7 +43,7 @@ but cannot be redriven a second time.`,
 }
 
 func (a *app) redrive(ctx context.Context, name string, req httpapi.RedriveRequest) error {
-	path, err := memberPath("group", name)
+	path, err := namedPath("group", name)
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (a *app) groupAndLetters(cmd *cobra.Command, args []string, text string) (v
 		return a.groupNames(cmd, args, text)
 	}
 	var g httpapi.GroupDetail
-	if path, err := memberPath("group", args[0]); err == nil {
+	if path, err := namedPath("group", args[0]); err == nil {
 		a.quickly(cmd, path, &g)
 	}
 	for _, l := range g.DeadLetters {
@@ -128,7 +128,7 @@ deliver all messages a second time.`,
 }
 
 func (a *app) removeGroup(ctx context.Context, name string) (r removedGroup, err error) {
-	path, err := memberPath("group", name)
+	path, err := namedPath("group", name)
 	if err != nil {
 		return r, err
 	}

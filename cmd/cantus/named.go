@@ -17,9 +17,9 @@ import (
 // This file has what the commands for processors and groups share. A kind is "processor" or
 // "group".
 
-// memberPath returns the path of a processor or group in the control plane. It refuses a name that
+// namedPath returns the path of a processor or group in the control plane. It refuses a name that
 // none can have, because one such as ".." would lead to another route.
-func memberPath(kind, name string) (string, error) {
+func namedPath(kind, name string) (string, error) {
 	if err := fields.CheckName(kind, name); err != nil {
 		return "", usageError{err}
 	}
@@ -41,7 +41,7 @@ func asList[T any](a *app, path string, show func(T), cmd *cobra.Command) *cobra
 func asShow[T any](a *app, kind string, show func(T), cmd *cobra.Command) *cobra.Command {
 	cmd.Use, cmd.Args = "show NAME", cobra.ExactArgs(1)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		path, err := memberPath(kind, args[0])
+		path, err := namedPath(kind, args[0])
 		if err != nil {
 			return err
 		}

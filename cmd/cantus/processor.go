@@ -114,7 +114,7 @@ func (a *app) checkpointPositions(more ...string) cobra.CompletionFunc {
 		values []string, _ cobra.ShellCompDirective) {
 		var p httpapi.Processor
 		if len(args) > 0 {
-			if path, err := memberPath("processor", args[0]); err == nil {
+			if path, err := namedPath("processor", args[0]); err == nil {
 				a.quickly(cmd, path, &p)
 			}
 		}

@@ -66,7 +66,7 @@ Checkpoints after the new position are dropped for good. --dry-run shows which.`
   cantus processor rewind balances --to first`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			path, err := memberPath("processor", args[0])
+			path, err := namedPath("processor", args[0])
 			if err != nil {
 				return err
 			}
@@ -155,7 +155,7 @@ may process all messages a second time.`,
 
 func (a *app) removeProcessor(ctx context.Context, name string,
 	epoch uint64) (r removedProcessor, err error) {
-	path, err := memberPath("processor", name)
+	path, err := namedPath("processor", name)
 	if err != nil {
 		return r, err
 	}
