@@ -96,7 +96,7 @@ func (a *app) printBackup(b backupReport) error {
 		{"backup", b.Dir},
 		{"cluster", b.ClusterID},
 		{"stream", "seq " + spanText(b.FirstSeq, b.Seq)},
-		{"size", fmt.Sprintf("%s, history in %d files", units.Size(b.Bytes), b.HistoryFiles)},
+		{"size", units.Size(b.Bytes) + ", history in " + counted(b.HistoryFiles, "file")},
 		{"fetched", fmt.Sprintf("%s in %s", units.Size(b.FetchedBytes),
 			units.Millis(msDuration(b.ElapsedMS)))},
 	}
@@ -105,7 +105,7 @@ func (a *app) printBackup(b backupReport) error {
 	}
 	if b.ReplacedFiles > 0 {
 		fields = append(fields, [2]string{"repaired",
-			fmt.Sprintf("%d damaged files in the folder were fetched again", b.ReplacedFiles)})
+			counted(b.ReplacedFiles, "damaged file") + " in the folder, fetched again"})
 	}
 	a.Fields(fields...)
 	return nil
@@ -175,7 +175,7 @@ func (a *app) printRestored(r backup.RestoreResult) error {
 		[2]string{"new node", r.NodeID + ", its only voter"},
 		[2]string{"stream", "seq " + spanText(r.FirstSeq, r.Seq)},
 		[2]string{"new branch", fmt.Sprintf("%s, for messages after seq %d", r.Branch, r.Seq)},
-		[2]string{"size", fmt.Sprintf("%s, history in %d files", units.Size(r.Bytes), r.Files)},
+		[2]string{"size", units.Size(r.Bytes) + ", history in " + counted(r.Files, "file")},
 	)
 	a.Note(`
 What to do next:

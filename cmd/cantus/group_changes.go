@@ -71,8 +71,8 @@ func (a *app) redrive(ctx context.Context, name string, req httpapi.RedriveReque
 			r.Redriven.Redriven, r.answeredBy)
 	}
 	if r.Skipped > 0 {
-		return fmt.Errorf("%d were not redriven: the group is full, or somebody else was faster: see \"cantus group show %s\"",
-			r.Skipped, name)
+		return fmt.Errorf("skipped %s: the group is full, or somebody else was faster: "+
+			"see \"cantus group show %s\"", counted(r.Skipped, "dead letter"), name)
 	}
 	return err
 }

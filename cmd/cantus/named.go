@@ -76,6 +76,8 @@ func printRows[T any](a *app, list []T, header []string, right []int, row func(T
 	a.Table(header, right, rows)
 }
 
+func lagText(lag uint64) string { return counted(lag, "message") + ", matching or not" }
+
 // benchName returns a new name for the processor or group of a benchmark.
 func benchName() string { return "bench-" + strings.ToLower(rand.Text()[:8]) }
 

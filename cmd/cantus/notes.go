@@ -93,7 +93,7 @@ func (a *app) noteEmpty(ctx context.Context, c *control.Client, filters []string
 			text += fmt.Sprintf(": %s is for other brokers", foreign)
 		}
 		if found {
-			text += fmt.Sprintf("; '%s' has %s", spelled, topicsText(n))
+			text += fmt.Sprintf("; '%s' has %s", spelled, counted(n, "topic"))
 		} else if foreign != "" {
 			text += fmt.Sprintf("; if you mean a part of the tree, type '%s'", spelled)
 		}
@@ -103,13 +103,6 @@ func (a *app) noteEmpty(ctx context.Context, c *control.Client, filters []string
 		}
 	}
 	return told
-}
-
-func topicsText(n int) string {
-	if n == 1 {
-		return "1 topic"
-	}
-	return fmt.Sprintf("%d topics", n)
 }
 
 // countTopics returns how many topics match a filter.

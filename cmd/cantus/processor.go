@@ -75,7 +75,7 @@ func (a *app) printProcessor(p httpapi.Processor) {
 		[2]string{"name", p.Name},
 		[2]string{"filters", strings.Join(p.Filters, " ")},
 		[2]string{"position", fmt.Sprintf("%s (seq %d)", p.Position, p.Seq)},
-		[2]string{"lag", fmt.Sprintf("%d messages, matching or not", p.Lag)},
+		[2]string{"lag", lagText(p.Lag)},
 		[2]string{"epoch", fmt.Sprint(p.Epoch)},
 		[2]string{"changed", agoText(p.Changed)},
 		[2]string{"checkpoints", fmt.Sprintf("%d of at most %d", len(p.Checkpoints), p.Keep)},

@@ -72,8 +72,8 @@ func (a *app) printSnapshot(info httpapi.TakenSnapshot) error {
 		{"log index", fmt.Sprintf("%d (term %d)", info.Index, info.Term)},
 		{"stream", fmt.Sprintf("seq %s", spanText(info.FirstSeq, info.Seq))},
 		{"state", units.Size(info.StateBytes)},
-		{"history", fmt.Sprintf("%s in %d files (not copied)",
-			units.Size(info.HistoryBytes), info.HistoryFiles)},
+		{"history", fmt.Sprintf("%s in %s (not copied)",
+			units.Size(info.HistoryBytes), counted(info.HistoryFiles, "file"))},
 	}
 	if info.Stale != "" {
 		fields = append(fields, [2]string{"MAY BE STALE", info.Stale})

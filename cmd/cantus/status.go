@@ -78,6 +78,9 @@ func streamText(s report.Status) string {
 	if s.AppliedSeq+1 == s.FirstSeq || s.AppliedSeq == 0 {
 		return fmt.Sprintf("no message is kept; the next has seq %d", s.AppliedSeq+1)
 	}
+	if s.AppliedSeq == s.FirstSeq {
+		return fmt.Sprintf("seq %d to %[1]d, 1 message kept", s.FirstSeq)
+	}
 	return fmt.Sprintf("seq %d to %d, %s messages kept", s.FirstSeq, s.AppliedSeq,
 		units.Count(int64(s.AppliedSeq+1-s.FirstSeq)))
 }
@@ -91,10 +94,8 @@ func toleranceText(s report.Status) string {
 		return "no node: publishes have stopped"
 	case n == 0:
 		return "no node: if one fails, publishes stop"
-	case n == 1:
-		return "1 node without stopping publishes"
 	default:
-		return fmt.Sprintf("%d nodes without stopping publishes", n)
+		return counted(n, "node") + " without stopping publishes"
 	}
 }
 
@@ -119,11 +120,11 @@ func diskFields(s report.Status, now time.Time) (fields [][2]string) {
 		return append(fields, [2]string{"history here",
 			"not kept: readers can only go back to the start of the tip"})
 	}
-	text := fmt.Sprintf("seq %s, %s in %d files", spanText(h.FirstSeq, h.LastSeq),
-		units.Size(h.Bytes), h.Files)
+	text := fmt.Sprintf("seq %s, %s in %s", spanText(h.FirstSeq, h.LastSeq),
+		units.Size(h.Bytes), counted(h.Files, "file"))
 	if h.PendingWindows > 0 || h.PendingGenerations > 0 {
-		text += fmt.Sprintf("; %d windows and %d generations still to be written",
-			h.PendingWindows, h.PendingGenerations)
+		text += fmt.Sprintf("; %s and %s still to be written",
+			counted(h.PendingWindows, "window"), counted(h.PendingGenerations, "generation"))
 	}
 	fields = append(fields, [2]string{"history here", text})
 	if scrubs := scrubText(h, now); scrubs != "" {
@@ -156,8 +157,7 @@ func scrubText(h *report.HistoryStatus, now time.Time) string {
 			units.Age(now.Sub(h.ScrubbedAt))))
 	}
 	if h.Repaired > 0 {
-		parts = append(parts, fmt.Sprintf("%d damaged files replaced from other nodes",
-			h.Repaired))
+		parts = append(parts, counted(h.Repaired, "damaged file")+" replaced from other nodes")
 	}
 	return strings.Join(parts, ", ")
 }

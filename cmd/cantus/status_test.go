@@ -42,7 +42,7 @@ func TestDiskFields(t *testing.T) {
 				},
 				LogFirstIndex: 77,
 			},
-			[]string{"seq 3 to 9, 2MiB in 2 files", "4 windows and 1 generations", "w-1.cnts: bad",
+			[]string{"seq 3 to 9, 2MiB in 2 files", "4 windows and 1 generation ", "w-1.cnts: bad",
 				"seq 8, 3h ago, 1KiB", "index 77"},
 		},
 		"scrubbed": {
@@ -216,7 +216,7 @@ func TestStatusWithoutNumbers(t *testing.T) {
 	for want, s := range map[string]report.Status{
 		"the next has seq 1":                     {FirstSeq: 1, AppliedIndex: 1},
 		"no message is kept; the next has seq 8": {FirstSeq: 8, AppliedSeq: 7, AppliedIndex: 9},
-		"seq 7 to 7, 1 messages":                 {FirstSeq: 7, AppliedSeq: 7, AppliedIndex: 9},
+		"seq 7 to 7, 1 message kept":                 {FirstSeq: 7, AppliedSeq: 7, AppliedIndex: 9},
 		"unknown":                                {FirstSeq: 1},
 	} {
 		if got := streamText(s); !strings.Contains(got, want) {
