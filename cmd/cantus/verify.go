@@ -30,8 +30,10 @@ A file that is known to be damaged counts as a difference, and so does a node
 that did not write its sealed windows in time. Windows that a node must still
 rewrite into stores are listed, but not compared.
 
-Every node must also have the files of all checkpoints of processors. One that
-is missing or known to be damaged counts as a difference.`,
+The state includes processors, their checkpoints, and groups. A large checkpoint
+is a file, which every node must have. One that is missing or known to be
+damaged counts as a difference. A node fetches it again by itself; if no node
+has it, copy it from "files" in a backup to "checkpoints" in a data folder.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var v httpapi.Verification
@@ -74,8 +76,8 @@ func (a *app) printVerdict(v httpapi.Verification) {
 	case v.Equal && len(v.Nodes) == 1:
 		a.Printf("there is only one replica, at seq %d: nothing to compare", v.Seq)
 	case v.Equal:
-		a.Printf("%d replicas are equal at seq %d, and so are the %d history files that they share",
-			len(v.Nodes), v.Seq, v.Files)
+		a.Printf("%d replicas are equal at seq %d, including the %s that they share",
+			len(v.Nodes), v.Seq, counted(v.Files, "history file"))
 	case silent == len(v.Differences): // every difference is a node that did not answer
 		a.Printf("%d of %d replicas were compared and are equal at seq %d", len(v.Nodes)-silent,
 			len(v.Nodes), v.Seq)
@@ -83,6 +85,9 @@ func (a *app) printVerdict(v httpapi.Verification) {
 	default:
 		a.Printf("replicas DIFFER at seq %d", v.Seq)
 		a.List("differences", v.Differences)
+	}
+	if v.Equal && v.CheckpointFiles > 0 {
+		a.Printf("every replica has the %s", counted(v.CheckpointFiles, "checkpoint file"))
 	}
 }
 

@@ -23,14 +23,16 @@ func TestPrintVerification(t *testing.T) {
 		has, lacks []string
 	}{
 		"equal": {
-			httpapi.Verification{Seq: 7, Equal: true, Files: 2, Nodes: nodes{a, b}},
-			[]string{"2 replicas are equal at seq 7", "the 2 history files", "all 2"},
+			httpapi.Verification{Seq: 7, Equal: true, Files: 2, CheckpointFiles: 1,
+				Nodes: nodes{a, b}},
+			[]string{"2 replicas are equal at seq 7", "the 2 history files", "all 2",
+				"every replica has the 1 checkpoint file\n"},
 			[]string{"DIFFER", "NOT COMPARED"},
 		},
 		"alone": {
 			httpapi.Verification{Seq: 7, Equal: true, Nodes: nodes{a}},
 			[]string{"only one replica, at seq 7", "all 1"},
-			[]string{"DIFFER", "are equal"},
+			[]string{"DIFFER", "are equal", "checkpoint"},
 		},
 		"one is silent": {
 			httpapi.Verification{Seq: 7, Nodes: nodes{a, b, silent},

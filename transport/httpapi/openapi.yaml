@@ -772,13 +772,14 @@ components:
         error: {type: string}
     Verification:
       type: object
-      required: [seq, equal, differences, nodes, files]
+      required: [seq, equal, differences, nodes, files, checkpoint_files]
       properties:
         seq: {type: integer}
         equal: {type: boolean, description: Whether every node answered and there are no differences}
         differences: {type: array, items: {type: string}}
         nodes: {type: array, items: {$ref: "#/components/schemas/NodeDigest"}}
         files: {type: integer, description: Number of files of history that were compared}
+        checkpoint_files: {type: integer, description: Number of files of checkpoints that every node must have}
         behind: {type: array, items: {type: string}, description: Generations that nodes have not written yet}
     NewProducer:
       type: object

@@ -35,6 +35,8 @@ type Verification struct {
 	// Files is the number of files of history that more than one node has. Their hashes were
 	// compared.
 	Files int `json:"files"`
+	// CheckpointFiles is the number of files of processors' checkpoints. Every node must have them.
+	CheckpointFiles int `json:"checkpoint_files"`
 	// Behind lists the generations that nodes have not written yet. These nodes have the messages
 	// in other files, which cannot be compared.
 	Behind []string `json:"behind,omitempty"`

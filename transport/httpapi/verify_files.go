@@ -71,7 +71,7 @@ func (s *Server) verifyFiles(ctx context.Context, v *Verification, want historyW
 	v.Differences = append(v.Differences, missing...)
 	differences, compared := compareFiles(lists)
 	v.Differences = append(v.Differences, differences...)
-	v.Files = compared
+	v.Files, v.CheckpointFiles = compared, len(want.states)
 	slices.Sort(v.Differences)
 	slices.Sort(v.Behind)
 	v.Equal = len(v.Differences) == 0
