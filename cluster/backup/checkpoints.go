@@ -49,11 +49,35 @@ func (m *maker) fetchCheckpoints(ctx context.Context, info *Info, manifest []byt
 	info.AddCheckpoints(state.Machine, nil)
 	m.total = info.Bytes
 	for _, f := range info.Checkpoints {
-		if err := m.fetch(ctx, f); err != nil {
-			return fmt.Errorf("the state of a checkpoint: %w", err)
+		if err := m.fetchCheckpoint(ctx, f); err != nil {
+			return fmt.Errorf("a checkpoint of processor %s: %w", ownerOf(state.Machine, f), err)
 		}
 	}
 	return nil
+}
+
+// fetchCheckpoint fetches the file of a checkpoint. A node that finds damage in it ends the
+// transfer, and gets the file from another node. A second attempt waits for that.
+func (m *maker) fetchCheckpoint(ctx context.Context, f File) error {
+	before := m.done
+	err := m.fetch(ctx, f)
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		m.done = before
+		_, err = m.fetchPart(ctx, f)
+	}
+	return err
+}
+
+// ownerOf returns the name of a processor that has a checkpoint with the file f.
+func ownerOf(m *fsm.Machine, f File) string {
+	for _, p := range m.Processors() {
+		for _, c := range p.Checkpoints {
+			if c.Sum.String() == f.SHA256 {
+				return p.Name
+			}
+		}
+	}
+	return ""
 }
 
 // checkCheckpoints checks that BACKUP.json lists exactly the files that the state names.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cantus-bus/cantus/cluster/datadir"
 	"github.com/cantus-bus/cantus/cluster/exchange"
 	"github.com/cantus-bus/cantus/cluster/report"
 	"github.com/cantus-bus/cantus/internal/control"
@@ -89,18 +90,19 @@ func (s *ControlSource) Open(ctx context.Context, sum [sha256.Size]byte,
 	offset int64) (io.ReadCloser, error) {
 	for end := time.Now().Add(fetchWait); ; {
 		r, err := s.c.Open(ctx, s.path(fmt.Sprintf("/v1/files/%x", sum)), offset)
-		if err == nil || !s.names(ctx, sum) {
+		if err == nil || !s.hasCheckpoint(ctx, sum) {
 			return r, err
 		}
 		if time.Now().After(end) || !pause.For(ctx, fetchPoll) {
 			return nil, cmp.Or(ctx.Err(), fmt.Errorf("file %x is missing or damaged on the node: "+
-				"try again later, or back up from another node (--http)", sum))
+				"back up from another node (--http), or copy the file from an earlier backup "+
+				"to the node's folder %q", sum, datadir.CheckpointDir))
 		}
 	}
 }
 
-// names reports whether a checkpoint on the node names a file.
-func (s *ControlSource) names(ctx context.Context, sum [sha256.Size]byte) bool {
+// hasCheckpoint reports whether the node knows a checkpoint whose file has a sum.
+func (s *ControlSource) hasCheckpoint(ctx context.Context, sum [sha256.Size]byte) bool {
 	var list report.FileList
 	return s.c.Get(ctx, s.path("/v1/files"), &list) == nil && slices.ContainsFunc(list.Checkpoints,
 		func(f report.FileInfo) bool { return f.SHA256 == hexSum(sum) })

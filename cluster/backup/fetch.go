@@ -151,6 +151,10 @@ func (m *maker) download(ctx context.Context, f File, file vfs.File, h hash.Hash
 	if err == nil && n < f.Size-have {
 		err = io.ErrUnexpectedEOF
 	}
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		err = fmt.Errorf("%w: the node has stopped, or has found damage in the file: "+
+			"its log says which", err)
+	}
 	if err != nil {
 		return fmt.Errorf("fetch file %s: after %d of %d bytes: %w", f.SHA256, have+n, f.Size, err)
 	}

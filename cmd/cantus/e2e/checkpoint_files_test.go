@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -211,6 +212,20 @@ func startOn(t *testing.T, dir string) *world {
 	})
 }
 
+// cutSource ends the first transfer of a state early, as a node does that finds damage in it.
+type cutSource struct {
+	backup.Source
+	state []byte
+}
+
+func (s cutSource) Open(ctx context.Context, sum [sha256.Size]byte,
+	offset int64) (io.ReadCloser, error) {
+	if offset == 0 && sum == sha256.Sum256(s.state) {
+		return io.NopCloser(bytes.NewReader(s.state[:1000])), nil
+	}
+	return s.Source.Open(ctx, sum, offset)
+}
+
 func TestCheckpointsInBackupAndRecovery(t *testing.T) {
 	t.Parallel()
 	w, older, newer := start(t, 1, keepHistory), largeState(2), largeState(3)
@@ -219,7 +234,7 @@ func TestCheckpointsInBackupAndRecovery(t *testing.T) {
 	for i, state := range [][]byte{largeState(1), older, newer} {
 		epoch = w.saveState(c, state)
 		made, err := backup.Make(w.ctx, backup.Options{Dir: dir,
-			Source: backup.NewControlSource(w.controlOf(node.NodeID()))})
+			Source: cutSource{backup.NewControlSource(w.controlOf(node.NodeID())), state}})
 		w.must(err)
 		if len(made.Checkpoints) != min(i+1, 2) || made.FetchedBytes >= 2*int64(len(state)) {
 			t.Fatalf("backup %d has %v, and fetched %d bytes", i, made.Checkpoints, made.FetchedBytes)
