@@ -56,6 +56,8 @@ type RestoreResult struct {
 	Branch    string `json:"branch"`          // of the messages after Seq, as positions name it
 	Files     int    `json:"files"`           // of history
 	Bytes     int64  `json:"bytes"`           // of all files
+
+	CheckpointFiles int `json:"checkpoint_files"`
 }
 
 // Restore checks the backup in dir and makes a data folder from it. It returns ErrNotEmpty if
@@ -99,6 +101,8 @@ func restore(ctx context.Context, fsys vfs.FS, dir, dataDir string,
 		Branch:    branch.Of(id.ClusterID).String(),
 		Files:     len(b.info.History),
 		Bytes:     b.info.Bytes,
+
+		CheckpointFiles: len(b.info.Checkpoints),
 	}, nil
 }
 

@@ -27,9 +27,10 @@ func (a *app) backupCmd() *cobra.Command {
 		Use:   "backup DIR",
 		Short: "Copy the whole stream of a running node into a folder",
 		Long: `Make the node that --http reaches take a snapshot, and copy the snapshot and all
-history files into DIR. The node keeps running meanwhile. The hash of each file
-is checked. Run an interrupted backup again to continue it. If DIR already has a
-backup, only new files and files damaged in DIR are fetched.
+files of history and of checkpoints into DIR. The snapshot includes processors
+and groups. The node keeps running meanwhile. The hash of each file is checked.
+Run an interrupted backup again to continue it. If DIR already has a backup,
+only new files and files damaged in DIR are fetched.
 
 A backup has everything that was acknowledged before it began. A node refuses a
 backup if it cannot guarantee that, because it reaches no leader or was removed
@@ -96,7 +97,7 @@ func (a *app) printBackup(b backupReport) error {
 		{"backup", b.Dir},
 		{"cluster", b.ClusterID},
 		{"stream", "seq " + spanText(b.FirstSeq, b.Seq)},
-		{"size", units.Size(b.Bytes) + ", history in " + counted(b.HistoryFiles, "file")},
+		{"size", sizeText(b.Bytes, b.HistoryFiles, len(b.Checkpoints))},
 		{"fetched", fmt.Sprintf("%s in %s", units.Size(b.FetchedBytes),
 			units.Millis(msDuration(b.ElapsedMS)))},
 	}
@@ -109,6 +110,15 @@ func (a *app) printBackup(b backupReport) error {
 	}
 	a.Fields(fields...)
 	return nil
+}
+
+// sizeText describes the size of a backup with its numbers of files.
+func sizeText(bytes int64, history, checkpoints int) string {
+	text := units.Size(bytes) + ", history in " + counted(history, "file")
+	if checkpoints > 0 {
+		text += ", checkpoints in " + counted(checkpoints, "file")
+	}
+	return text
 }
 
 func (a *app) checkBackup(ctx context.Context, dir string) error {
@@ -175,7 +185,7 @@ func (a *app) printRestored(r backup.RestoreResult) error {
 		[2]string{"new node", r.NodeID + ", its only voter"},
 		[2]string{"stream", "seq " + spanText(r.FirstSeq, r.Seq)},
 		[2]string{"new branch", fmt.Sprintf("%s, for messages after seq %d", r.Branch, r.Seq)},
-		[2]string{"size", units.Size(r.Bytes) + ", history in " + counted(r.Files, "file")},
+		[2]string{"size", sizeText(r.Bytes, r.Files, r.CheckpointFiles)},
 	)
 	a.Note(`
 What to do next:
@@ -190,6 +200,8 @@ What to do next:
 What changes:
   - Readers and producers that were beyond seq %d of the old stream get the
     error "forked" and must decide how to continue.
+  - Processors and groups are as they were at that seq, so they repeat the work
+    done since. Start their programs again.
   - The ages of messages (retention.age) and the leases of producers restart.`,
 		r.DataDir, r.Seq)
 	return nil

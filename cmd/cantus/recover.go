@@ -25,8 +25,8 @@ highest term and, among equal terms, the highest index. It has every
 acknowledged message, and perhaps some that were never acknowledged.
 
 If parts of FOLDER are damaged, name the folders of other nodes with --also to
-take these parts from there. If messages are known to be missing, the command
-fails unless --partial accepts that.`,
+take these parts from there. If messages or checkpoints are known to be missing,
+the command fails unless --partial accepts that.`,
 		Example: `  cantus recover /var/lib/cantus
   cantus recover /var/lib/cantus --data /var/lib/cantus-new`,
 		Args: cobra.ExactArgs(1),
@@ -53,7 +53,7 @@ fails unless --partial accepts that.`,
 		"data folder of another node of the cluster, to replace a snapshot or log entries "+
 			"that are damaged in FOLDER (repeatable)")
 	cmd.Flags().BoolVar(&o.Partial, "partial", false,
-		"continue without messages that are known to be missing")
+		"continue without messages and checkpoints that are known to be missing")
 	return cmd
 }
 
