@@ -158,6 +158,7 @@ func TestTravel(t *testing.T) {
 		t.Errorf("got %s", r.out)
 	}
 	s.says(t, "processor travel p --to 6", 1, "newest message has seq 5")
+	s.says(t, "processor travel p --to 1 --state "+file+"/x", 1, "cantus: --state: open")
 	s.says(t, "processor travel q --to 1", 1, "cantus processor list")
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"strings"
 
@@ -25,10 +26,12 @@ func (a *app) processorTravelCmd() *cobra.Command {
 		Long: `Get what is needed to rebuild the state that a processor had at the position
 --to. The processor is not disturbed.
 
-travel writes the newest checkpoint at or below --to to the file --state. Then
-it prints the processor's messages after that checkpoint, up to and including
---to, as sub does. If there is no such checkpoint, the file is empty. Then, and
-without --state, the messages begin where the processor began.
+travel prints the processor's messages as sub does, from the first one up to and
+including --to.
+
+With --state, it writes the newest checkpoint at or below --to to that file, and
+prints only the messages after the checkpoint. If there is no such checkpoint,
+it empties the file and prints all messages.
 
 With --json and --state, the first line describes the checkpoint.`,
 		Example: `  cantus processor travel balances --to 4711 --state balances.json
@@ -38,9 +41,9 @@ With --json and --state, the first line describes the checkpoint.`,
 			if err := processor.ValidateName(args[0]); err != nil {
 				return usageError{err}
 			}
-			at, err := client.ParsePosition(to)
+			at, err := parseTravelTo(to, args[0])
 			if err != nil {
-				return usagef("--to %q: want a position or a seq, as other commands print them", to)
+				return err
 			}
 			return a.whileRead(cmd.Context(), func(ctx context.Context) error {
 				return withTravelHint(t.run(ctx, args[0], at), args[0])
@@ -52,6 +55,19 @@ With --json and --state, the first line describes the checkpoint.`,
 	f.StringVar(&t.file, "state", "", "`file` to write the checkpoint to; it is overwritten")
 	f.BoolVar(&t.raw, "raw", false, "print only payloads, each followed by a newline")
 	return cmd
+}
+
+// parseTravelTo parses --to for the processor with a name.
+func parseTravelTo(text, name string) (client.Position, error) {
+	hint := fmt.Sprintf("\"cantus processor show %s\" prints some", name)
+	at, err := client.ParsePosition(text)
+	switch {
+	case text == "":
+		return at, usagef("travel: give a position or a seq with --to: %s", hint)
+	case err != nil:
+		return at, usagef("--to %q: want a position or a seq: %s", text, hint)
+	}
+	return at, nil
 }
 
 // travel is the state of one "processor travel".
@@ -127,7 +143,8 @@ func (t *travel) write(state io.Reader, c *usedCheckpoint) error {
 	if err := errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("%s is incomplete: %w", t.file, err)
 	}
-	switch t.written = true; {
+	t.written = true
+	switch {
 	case t.a.JSON && !t.raw:
 		return t.a.Line(travelStart{t.file, c})
 	case c == nil:
@@ -142,7 +159,10 @@ func (t *travel) write(state io.Reader, c *usedCheckpoint) error {
 // withTravelHint adds to the error of a travel what the user can do.
 func withTravelHint(err error, name string) error {
 	var e *client.Error
+	var file *fs.PathError
 	switch {
+	case errors.As(err, &file) && file.Op == "open":
+		return fmt.Errorf("--state: %w", file)
 	case errors.As(err, &e) && e.Code == client.CodeNotYet:
 		return fmt.Errorf("--to: the newest message has seq %d: choose one up to there", e.Detail)
 	case errors.Is(err, client.ErrUnknownProcessor):

@@ -148,6 +148,7 @@ func TestUsageErrorsSuggest(t *testing.T) {
 		"pub a x --heade y=z": "did you mean --header?",
 		"sub a --count -1":    `--count "-1": want a whole number`,
 		"sub a --raw=maybe":   "want true or false",
+		"processor travel p":  "give a position or a seq with --to",
 		"topics --limit ten":  "want 1 to 10000",
 	} {
 		if r := cantus(t, noServer, strings.Fields(line)...); r.code != 2 ||
