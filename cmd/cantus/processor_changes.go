@@ -8,7 +8,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/cantus-bus/cantus/internal/branch"
 	"github.com/cantus-bus/cantus/internal/control"
+	"github.com/cantus-bus/cantus/internal/wire"
 	"github.com/cantus-bus/cantus/transport/httpapi"
 )
 
@@ -70,8 +72,8 @@ Checkpoints after the new position are dropped for good. --dry-run shows which.`
 			if err != nil {
 				return err
 			}
-			if req.To == "" {
-				return usagef("rewind: give the new position with --to, such as --to first")
+			if err := checkRewindTo(req.To); err != nil {
+				return err
 			}
 			var r rewound
 			r.answeredBy, err = a.changeAtEpoch(cmd.Context(), path, req.Epoch,
@@ -91,6 +93,20 @@ Checkpoints after the new position are dropped for good. --dry-run shows which.`
 	f.BoolVar(&req.DryRun, "dry-run", false, "only show what would change")
 	epochFlag(f, &req.Epoch)
 	return cmd
+}
+
+// checkRewindTo returns a usage error if text cannot be the new position of a processor.
+func checkRewindTo(text string) error {
+	if text == "" {
+		return usagef("rewind: give the new position with --to, such as --to first")
+	}
+	if _, err := branch.Parse(text); err == nil {
+		return nil
+	}
+	if _, _, err := wire.ParseStart(text); err != nil {
+		return usagef("--to: %v", err)
+	}
+	return nil
 }
 
 func (a *app) printRewound(r rewound) error {

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -34,6 +35,9 @@ var otherNames = map[string][]string{
 	"cantus processor show":   {"describe", "info"},
 }
 
+// createdBy says what a program does to create something for which there is no command "create".
+var createdBy = map[string]string{"processor": "opens", "group": "joins"}
+
 // argsError says how the command is used. If a subcommand is unknown, it suggests others instead.
 func argsError(cmd *cobra.Command, args []string, err error) error {
 	if !cmd.HasSubCommands() {
@@ -50,8 +54,12 @@ func argsError(cmd *cobra.Command, args []string, err error) error {
 		return fmt.Errorf("wrong number of arguments (%d): use it as %q%s", len(args),
 			cmd.UseLine(), hint)
 	}
+	if how := createdBy[cmd.Name()]; how != "" && (args[0] == "create" || args[0] == "add") {
+		return fmt.Errorf("%w: a %s is created by the first program that %s it", err, cmd.Name(), how)
+	}
 	cmd.SuggestionsMinimumDistance = 2 // letters that are wrong, missing or too many
-	if like := cmd.SuggestionsFor(args[0]); len(like) > 0 {
+	// A command is there twice if it is similar and also has the word as another name.
+	if like := slices.Compact(cmd.SuggestionsFor(args[0])); len(like) > 0 {
 		return fmt.Errorf("%w: did you mean %s?", err, strings.Join(like, ", "))
 	}
 	return err

@@ -71,7 +71,8 @@ func (v view) findLetters(g *groups.Group, letters []string) (seqs []uint64, err
 	}
 	if len(unknown) > 0 {
 		return nil, problem(http.StatusNotFound, "not_found",
-			`not executed: group %s has no dead letter at %.200s: it may have been redriven already: use the seq of the dead letter, not of the original message, as "cantus group show %[1]s" lists them`,
+			"not executed: group %s has no dead letter at %.200s: it was redriven already, "+
+				`or that is the original message: "cantus group show %[1]s" lists the dead letters`,
 			g.Name(), strings.Join(unknown, ", "))
 	}
 	return seqs, nil
