@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"github.com/cantus-bus/cantus/internal/units"
 )
 
 // ranged is a flag value with bounds. Set refuses a value out of bounds, so it is a usage error
@@ -32,6 +34,18 @@ func bound[T cmp.Ordered](f *pflag.FlagSet, name string, to *T, least, most T) {
 	flag.Value = ranged[T]{flag.Value, to, least, most}
 	flag.Usage += fmt.Sprintf(" (%v to %v)", least, most)
 }
+
+// longDuration is a flag value for a duration that may also be in days, such as 7d.
+type longDuration time.Duration
+
+func (d *longDuration) Set(text string) error {
+	parsed, err := units.ParseDuration(text)
+	*d = longDuration(parsed)
+	return err
+}
+
+func (d *longDuration) String() string { return time.Duration(*d).String() }
+func (d *longDuration) Type() string   { return "duration" }
 
 // The bounds of flags for timeouts. With a timeout of zero, every request would fail, each with a
 // different error.

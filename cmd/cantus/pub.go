@@ -13,6 +13,7 @@ import (
 	"github.com/cantus-bus/cantus/cmd/cantus/load"
 	"github.com/cantus-bus/cantus/cmd/cantus/output"
 	"github.com/cantus-bus/cantus/internal/group"
+	"github.com/cantus-bus/cantus/internal/units"
 )
 
 // published is what pub prints for each message.
@@ -53,7 +54,7 @@ the cluster is down, a message waits for it as long as --timeout says.`,
 	}
 	f := cmd.Flags()
 	f.StringArrayVar(&headers.pairs, "header", nil, "header of the message, as KEY=VALUE (repeatable)")
-	f.DurationVar(&headers.ttl, "ttl", 0,
+	f.Var((*longDuration)(&headers.ttl), "ttl",
 		"age at which groups give the message up as a dead letter; 0: never")
 	f.StringVar(&headers.deliverAt, "deliver-at", "",
 		"groups deliver it no earlier: an RFC 3339 time, or how long from now, such as 5m")
@@ -84,8 +85,8 @@ func (f headerFlags) parse() (headers []client.Header, err error) {
 	}
 	at, err := time.Parse(time.RFC3339Nano, f.deliverAt)
 	if err != nil {
-		delay, err := time.ParseDuration(f.deliverAt)
-		if err != nil || delay < 0 {
+		delay, err := units.ParseDuration(f.deliverAt)
+		if err != nil {
 			return nil, usagef("--deliver-at %q: want a time such as 2026-01-31T12:00:00Z, or a delay such as 5m",
 				f.deliverAt)
 		}

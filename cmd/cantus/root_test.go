@@ -104,6 +104,8 @@ var exitCodes = map[string]int{
 	"group redrive g 1 --all": 2,
 	"bench group --backlog 5": 2,
 	"pub a b --ttl -1s":       2,
+	"pub a b --ttl 7d":        1,
+	"pub a b --deliver-at 2d": 1,
 	"pub a b --deliver-at x":  2,
 	"processor list":          1,
 	"processor show":          2,
