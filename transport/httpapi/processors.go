@@ -125,25 +125,49 @@ func (s *Server) getState(w http.ResponseWriter, r *http.Request) error {
 			"processor %s has no checkpoint with the SHA-256 %.80q: a newer one may have replaced it: see /v1/processors/%s",
 			p.Name, sum, p.Name)
 	}
-	state := stateReader{r.Context(), s.node, p.Name, p.Checkpoints[i].Sum}
-	if _, err := state.ReadAt(make([]byte, 1), 0); err != nil { // while the status can tell it
+	c := &p.Checkpoints[i]
+	state := &stateReader{ctx: r.Context(), node: s.node, name: p.Name, sum: c.Sum,
+		part: make([]byte, 0, min(c.Size, statePart))}
+	if err := state.load(0); err != nil { // while the status can tell it
 		return err
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("ETag", `"`+sum+`"`)
-	http.ServeContent(w, r, "", time.Time{},
-		io.NewSectionReader(state, 0, int64(p.Checkpoints[i].Size)))
+	http.ServeContent(w, r, "", time.Time{}, io.NewSectionReader(state, 0, int64(c.Size)))
 	return nil
 }
 
-// stateReader reads the state of a checkpoint. It leaves it to io.SectionReader to report the end.
+// statePart is how much of a state is read at once. The node checks a whole block of this size for
+// each read, however short it is.
+const statePart = 256 << 10
+
+// stateReader reads the state of a checkpoint in parts. It is not safe for concurrent use.
 type stateReader struct {
 	ctx  context.Context
 	node Node
 	name string
 	sum  processor.Sum
+
+	part  []byte // Invariant: the bytes of the state from start on
+	start int64
 }
 
-func (r stateReader) ReadAt(p []byte, offset int64) (int, error) {
-	return transport.ReadState(r.ctx, r.node, r.name, r.sum, uint64(offset), p)
+// ReadAt implements io.ReaderAt. The range must be within the state.
+func (r *stateReader) ReadAt(p []byte, offset int64) (n int, err error) {
+	for n < len(p) {
+		at := offset + int64(n)
+		if at < r.start || at >= r.start+int64(len(r.part)) {
+			if err := r.load(at - at%statePart); err != nil {
+				return n, err
+			}
+		}
+		n += copy(p[n:], r.part[at-r.start:])
+	}
+	return n, nil
+}
+
+func (r *stateReader) load(start int64) error {
+	n, err := transport.ReadState(r.ctx, r.node, r.name, r.sum, uint64(start), r.part[:cap(r.part)])
+	r.part, r.start = r.part[:n], start
+	return err
 }
