@@ -216,7 +216,7 @@ func TestStatusWithoutNumbers(t *testing.T) {
 	for want, s := range map[string]report.Status{
 		"the next has seq 1":                     {FirstSeq: 1, AppliedIndex: 1},
 		"no message is kept; the next has seq 8": {FirstSeq: 8, AppliedSeq: 7, AppliedIndex: 9},
-		"seq 7 to 7, 1 message kept":                 {FirstSeq: 7, AppliedSeq: 7, AppliedIndex: 9},
+		"seq 7 to 7, 1 message kept":             {FirstSeq: 7, AppliedSeq: 7, AppliedIndex: 9},
 		"unknown":                                {FirstSeq: 1},
 	} {
 		if got := streamText(s); !strings.Contains(got, want) {
