@@ -21,7 +21,7 @@ func (p *Producer) execute(ctx context.Context, op string, command []byte) error
 	if err := p.queueAtomic(ctx, commandBatch(nil, command, w.done)); err != nil {
 		return withOp(op, err)
 	}
-	_, err := w.waitFor(ctx, op)
+	_, err := w.wait(ctx, func() string { return op })
 	return err
 }
 

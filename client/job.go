@@ -65,16 +65,12 @@ func (j *Job) Term(ctx context.Context, reason string) error {
 }
 
 func (j *Job) await(ctx context.Context, item group.Item, outputs []Outgoing) error {
-	outcome := make(chan error, 1)
-	if err := j.settle(ctx, item, outputs, func(err error) { outcome <- err }); err != nil {
-		return err
+	w := newWaiter()
+	err := j.settle(ctx, item, outputs, func(err error) { w.done(Ack{}, err) })
+	if err == nil {
+		_, err = w.wait(ctx, func() string { return j.member.jobOp(j.id) })
 	}
-	select {
-	case err := <-outcome:
-		return err
-	case <-ctx.Done():
-		return &Error{Op: j.member.jobOp(j.id), Code: CodeUnknown, Cause: ctx.Err()}
-	}
+	return err
 }
 
 func (m *Member) jobOp(id uint64) string { return fmt.Sprintf("group %s: job %d", m.group, id) }

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cantus-bus/cantus/internal/branch"
@@ -48,10 +48,7 @@ type Processor struct {
 	ctx  context.Context
 	fail context.CancelCauseFunc
 
-	mu struct {
-		sync.Mutex
-		committed uint64 // position after the last commit that was acknowledged
-	}
+	committed atomic.Uint64 // position after the last commit that was acknowledged
 }
 
 // Processor opens the processor with a name, and creates it if there is none. It takes over: the
@@ -115,8 +112,8 @@ func (p *Processor) takeOver(ctx context.Context, k *caller, open *processor.Com
 	if p.info.Instance != open.Instance {
 		return &Error{Op: k.op, Code: CodeTakenOver, Detail: p.info.Epoch}
 	}
-	p.stream, p.mu.committed = k.stream, p.info.Position
-	p.reader = spanReader{p: p, to: p.info.Position}
+	p.stream, p.reader = k.stream, spanReader{p: p, to: p.info.Position}
+	p.committed.Store(p.info.Position)
 	return p.producer.checkStream(p.stream)
 }
 
@@ -142,11 +139,7 @@ func (p *Processor) Epoch() uint64 { return p.info.Epoch }
 
 // Position returns the position after the last commit that the cluster has acknowledged. It is safe
 // for concurrent use.
-func (p *Processor) Position() Position {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return positionIn(p.stream, p.mu.committed)
-}
+func (p *Processor) Position() Position { return positionIn(p.stream, p.committed.Load()) }
 
 // Flush waits for the outcomes of all commits, and returns the error of the first that failed.
 func (p *Processor) Flush(ctx context.Context) error {

@@ -203,7 +203,7 @@ func (p *Producer) PublishSync(ctx context.Context, topic string, payload []byte
 	if err := p.publish(ctx, topic, payload, headers, w.done); err != nil {
 		return Ack{}, err
 	}
-	return w.wait(ctx, topic)
+	return w.wait(ctx, func() string { return "publish to " + topic })
 }
 
 // publish adds a message to the current batch.

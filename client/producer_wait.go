@@ -23,28 +23,17 @@ func (w *waiter) done(a Ack, err error) {
 	close(w.ch)
 }
 
-func (w *waiter) wait(ctx context.Context, topic string) (Ack, error) {
+// wait returns the outcome, or ErrUnknownFate if ctx ends first. It calls op only for the operation
+// of an error, because making that text takes an allocation.
+func (w *waiter) wait(ctx context.Context, op func() string) (Ack, error) {
 	select {
 	case <-w.ch:
 		if w.err != nil {
-			return Ack{}, fmt.Errorf("topic %s: %w", topic, w.err)
+			return Ack{}, renamed(op(), w.err)
 		}
 		return w.ack, nil
 	case <-ctx.Done():
-		return Ack{}, &Error{Op: "publish to " + topic, Code: CodeUnknown, Cause: ctx.Err()}
-	}
-}
-
-// waitFor is like wait, for the operation op.
-func (w *waiter) waitFor(ctx context.Context, op string) (Ack, error) {
-	select {
-	case <-w.ch:
-		if w.err != nil {
-			return Ack{}, renamed(op, w.err)
-		}
-		return w.ack, nil
-	case <-ctx.Done():
-		return Ack{}, &Error{Op: op, Code: CodeUnknown, Cause: ctx.Err()}
+		return Ack{}, &Error{Op: op(), Code: CodeUnknown, Cause: ctx.Err()}
 	}
 }
 
@@ -69,7 +58,7 @@ func (p *Producer) PublishAtomic(ctx context.Context, messages []Outgoing,
 	if err := p.queueAtomic(ctx, b); err != nil {
 		return Ack{}, err
 	}
-	return w.wait(ctx, messages[0].Topic)
+	return w.wait(ctx, func() string { return "publish to " + messages[0].Topic })
 }
 
 // buildAtomic encodes the messages as one batch.

@@ -79,7 +79,7 @@ func (o *Output) Commit(ctx context.Context) error {
 	if err := o.commit(ctx, w.done); err != nil {
 		return err
 	}
-	_, err := w.waitFor(ctx, o.op())
+	_, err := w.wait(ctx, o.p.commitOp)
 	return err
 }
 
@@ -87,34 +87,32 @@ func (o *Output) Commit(ctx context.Context) error {
 // their way. If one fails, so do all later ones, and Spans and Flush return its error.
 func (o *Output) CommitAsync(ctx context.Context) error { return o.commit(ctx, nil) }
 
-func (o *Output) op() string { return "processor " + o.p.info.Name + ": commit" }
+func (p *Processor) commitOp() string { return "processor " + p.info.Name + ": commit" }
 
 // commit queues the commit. done gets its outcome, and may be nil.
 func (o *Output) commit(ctx context.Context, done func(Ack, error)) error {
-	p, op, to, b := o.p, o.op(), o.to, o.batch
+	p, to, b := o.p, o.to, o.batch
 	switch {
 	case b == nil:
 		return errCommitted
 	case o.err != nil:
-		p.fail(withOp(op, o.err))
+		p.fail(withOp(p.commitOp(), o.err))
 	}
 	if p.ctx.Err() != nil {
 		return context.Cause(p.ctx)
 	}
 	b.callbacks[0] = func(a Ack, err error) {
 		if err != nil {
-			p.fail(renamed(op, err))
+			p.fail(renamed(p.commitOp(), err))
 		} else {
-			p.mu.Lock()
-			p.mu.committed = to
-			p.mu.Unlock()
+			p.committed.Store(to)
 		}
 		if done != nil {
 			done(a, err)
 		}
 	}
 	if err := p.producer.queueAtomic(ctx, b); err != nil {
-		return withOp(op, err)
+		return withOp(p.commitOp(), err)
 	}
 	o.batch = nil
 	return nil
