@@ -11,39 +11,51 @@ import (
 	"github.com/cantus-bus/cantus/internal/wire"
 )
 
-// caller sends calls. It stays with one node until that fails, and with one stream.
-// It is not safe for concurrent use.
-type caller struct {
-	c        *Client
-	op       string
-	stream   *branch.Lineage // nil: that of the first node
-	toLeader bool            // only the leader can answer
-	conn     *conn           // of the last attempt that succeeded
+// route chooses the nodes for requests. It stays with one node until that fails.
+type route struct {
+	toLeader bool  // only the leader can answer
+	conn     *conn // of the last attempt that succeeded
 }
 
-// try calls attempt with one node after another, until it succeeds or a node gives a final answer.
-func (k *caller) try(ctx context.Context, attempt func(cn *conn) error) error {
+// attempts returns a function for Client.retry. Each time, it calls use with the next node.
+func (r *route) attempts(ctx context.Context, c *Client, use func(*conn) error) func() error {
 	var avoid retry.Avoided
-	return k.c.retry(ctx, k.op, isRefusal, func() (err error) {
-		cn := k.conn
-		if k.conn = nil; cn == nil || !cn.usable() {
-			connect := k.c.connAny
-			if k.toLeader {
-				connect = k.c.connForPublish
+	return func() (err error) {
+		cn := r.conn
+		if r.conn = nil; cn == nil || !cn.usable() {
+			connect := c.connAny
+			if r.toLeader {
+				connect = c.connForPublish
 			}
 			if cn, err = connect(ctx, &avoid); err != nil {
 				return err
 			}
 		}
-		avoid.Add(cn.addr)
-		if err := k.check(cn); err != nil {
+		if err := use(cn); err != nil {
+			avoid.Add(cn.addr)
 			return cn.sayWhy(ctx, err)
 		}
-		if err = attempt(cn); err == nil {
-			k.conn = cn
+		r.conn = cn
+		return nil
+	}
+}
+
+// caller sends calls. It stays with one stream. It is not safe for concurrent use.
+type caller struct {
+	c      *Client
+	op     string
+	stream *branch.Lineage // nil: that of the first node
+	route  route
+}
+
+// try calls use with one node after another, until it succeeds or a node gives a final answer.
+func (k *caller) try(ctx context.Context, use func(*conn) error) error {
+	return k.c.retry(ctx, k.op, isRefusal, k.route.attempts(ctx, k.c, func(cn *conn) error {
+		if err := k.check(cn); err != nil {
+			return err
 		}
-		return err
-	})
+		return use(cn)
+	}))
 }
 
 // check returns an error if the node is too old for calls, or has another stream.
@@ -72,17 +84,17 @@ func (k *caller) call(ctx context.Context, call *wire.Call) (r wire.Return, err 
 
 // call sends a call to one node and waits for the reply.
 func (cn *conn) call(ctx context.Context, op string, call *wire.Call) (wire.Return, error) {
+	limited := ctx
 	if call.Kind != wire.CallSave { // which copies a whole file to other nodes
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, callTimeout,
-			fmt.Errorf("server %s: no answer within %v", cn.addr, callTimeout))
+		limited, cancel = context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 	}
-	a := cn.request(ctx, op, func(out []byte, id uint32) []byte {
+	a := cn.request(limited, op, func(out []byte, id uint32) []byte {
 		return wire.AppendCall(out, id, call)
 	})
-	if a.err != nil && ctx.Err() != nil {
-		a.err = context.Cause(ctx)
+	if a.err != nil && limited.Err() != nil && ctx.Err() == nil {
+		a.err = fmt.Errorf("server %s: no answer within %v", cn.addr, callTimeout)
 	}
 	return a.returned, a.err
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/cantus-bus/cantus/client/internal/retry"
 	"github.com/cantus-bus/cantus/internal/branch"
 	"github.com/cantus-bus/cantus/internal/record"
 	"github.com/cantus-bus/cantus/internal/topic"
@@ -128,9 +127,9 @@ type query struct {
 	wire.Query
 	getOptions
 	done uint64 // messages up to this seq came in pages of another kind: see fit
-	// conn has answered the page before, if there was one. Its node has the next page ready, while
-	// another would have to list all topics again.
-	conn *conn
+	// The node of the page before has the next page ready, while another would have to list all
+	// topics again.
+	route route
 }
 
 // fit changes the query for a node that cannot order pages by seq. The snapshot is then read again
@@ -198,27 +197,16 @@ func (a *answer) messages() iter.Seq[Message] {
 }
 
 // ask sends a query to one node after another until one answers.
-func (c *Client) ask(ctx context.Context, op string, q *query) (answer, error) {
-	var avoid retry.Avoided
-	var a answer
-	err := c.retry(ctx, op, isAnswer, func() (err error) {
-		cn := q.conn
-		if q.conn = nil; cn == nil || !slices.Contains(c.connected(), cn) {
-			if cn, err = c.connAny(ctx, &avoid); err != nil {
-				return err
-			}
-		}
-		avoid.Add(cn.addr)
+func (c *Client) ask(ctx context.Context, op string, q *query) (a answer, err error) {
+	err = c.retry(ctx, op, isAnswer, q.route.attempts(ctx, c, func(cn *conn) (err error) {
 		if err := q.bind(op, cn.lineage()); err != nil {
-			return cn.sayWhy(ctx, err)
+			return err
 		}
 		q.fit(cn.version)
 		a.stream = cn.stream.Load()
-		if a.Answer, err = cn.query(ctx, op, &q.Query); err == nil {
-			q.conn = cn
-		}
+		a.Answer, err = cn.query(ctx, op, &q.Query)
 		return err
-	})
+	}))
 	return a, err
 }
 

@@ -88,7 +88,7 @@ func (c *Client) Join(ctx context.Context, name string, o GroupOptions) (*Member
 	}
 	m := &Member{c: c, group: name, fetching: make(chan struct{}, 1),
 		name:   fmt.Sprintf("%s-%012x", cmp.Or(o.Member, "member"), rand.Uint64()>>16),
-		caller: caller{c: c, op: op, toLeader: true}}
+		caller: caller{c: c, op: op, route: route{toLeader: true}}}
 	configure := group.Command{Op: group.Configure, Name: name, Config: o.config(name)}
 	err := errors.Join(configure.Validate(), m.nextFetch(1).Validate())
 	if err == nil {
