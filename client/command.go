@@ -3,22 +3,29 @@ package client
 import (
 	"context"
 	"errors"
+
+	"github.com/cantus-bus/cantus/internal/record"
 )
 
 // Processors and members send their commands through a producer. So these keep their order, and
 // each takes effect once, however often it is sent.
 
-// commandBatch returns a batch with a command, in the memory of buf. done gets its outcome.
-func commandBatch(buf, command []byte, done func(Ack, error)) *batch {
-	b := &batch{atomic: true, callbacks: []func(Ack, error){done}}
-	b.builder.ResetCommand(buf, command)
+// commandBatch returns a batch with a command. It reuses the memory of an earlier batch.
+func (p *Producer) commandBatch(command []byte) *batch {
+	p.mu.Lock()
+	b := p.takeFreeLocked()
+	p.mu.Unlock()
+	b.reset(record.BatchHeaderSize, nil)
+	b.builder.ResetCommand(b.buf, command)
+	b.atomic, b.callbacks = true, append(b.callbacks, nil) // the first callback gets the outcome
 	return b
 }
 
 // execute sends a command without outputs, and waits for its outcome.
 func (p *Producer) execute(ctx context.Context, op string, command []byte) error {
-	w := newWaiter()
-	if err := p.queueAtomic(ctx, commandBatch(nil, command, w.done)); err != nil {
+	b, w := p.commandBatch(command), newWaiter()
+	b.callbacks[0] = w.done
+	if err := p.queueAtomic(ctx, b); err != nil {
 		return withOp(op, err)
 	}
 	_, err := w.wait(ctx, func() string { return op })

@@ -110,7 +110,7 @@ func (m *Member) settleBatch(list []settlement) *batch {
 	for i := range list {
 		c.Items[i] = list[i].item
 	}
-	return commandBatch(nil, c.Append(nil), nil)
+	return m.producer.commandBatch(c.Append(nil))
 }
 
 // send hands actions to the producer. done gets the first error that no callback has received.

@@ -332,10 +332,3 @@ func (p *Producer) takeFreeLocked() *batch {
 	p.mu.free = p.mu.free[:n-1]
 	return b
 }
-
-// spareBuffer returns the memory of a batch that is no longer used, or nil.
-func (p *Producer) spareBuffer() []byte {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.takeFreeLocked().buf
-}

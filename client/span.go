@@ -192,8 +192,7 @@ func (r *spanReader) next(ctx context.Context) error {
 		From: r.to, To: to}
 	r.span = Span{From: positionIn(p.stream, r.to), To: positionIn(p.stream, to),
 		messages: messages,
-		output: Output{p: p, to: to,
-			batch: commandBatch(p.producer.spareBuffer(), commit.Append(nil), nil)}}
+		output:   Output{p: p, to: to, batch: p.producer.commandBatch(commit.Append(nil))}}
 	r.to = to
 	return nil
 }
