@@ -50,10 +50,10 @@ func (p *Processor) Checkpoint(ctx context.Context, at Position, version string,
 	}
 	save := processor.Command{Op: processor.Save, Name: p.info.Name, Epoch: p.info.Epoch, To: to,
 		Size: uint64(state.Size()), Version: version}
-	if err := states.Describe(&save, state); err != nil {
-		return withOp(k.op, err)
+	if err = p.Flush(ctx); err == nil {
+		err = states.Describe(ctx, &save, state)
 	}
-	if err := p.Flush(ctx); err != nil {
+	if err != nil {
 		return withOp(k.op, err)
 	}
 	return k.try(ctx, func(cn *conn) error {

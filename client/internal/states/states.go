@@ -2,6 +2,7 @@
 package states
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -25,24 +26,39 @@ type Caller func(*wire.Call) (wire.Return, error)
 
 // Describe fills in the sum of the state that a command saves, and the state itself if it is no
 // file. It validates the command.
-func Describe(save *processor.Command, state io.ReaderAt) error {
+func Describe(ctx context.Context, save *processor.Command, state io.ReaderAt) error {
+	part := make([]byte, min(save.Size, processor.MaxInline))
 	if !save.IsFile() {
-		save.State = make([]byte, save.Size)
+		save.State = part
 	}
 	if err := save.Validate(); err != nil {
 		return err
 	}
 	h := sha256.New()
-	r := io.TeeReader(io.NewSectionReader(state, 0, int64(save.Size)), h)
-	n, err := io.ReadFull(r, save.State)
-	if err == nil {
-		_, err = io.CopyN(io.Discard, r, int64(save.Size)-int64(n))
-	}
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrUnreadable, err)
+	for at := uint64(0); at < save.Size; at += uint64(len(part)) {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		part = part[:min(uint64(len(part)), save.Size-at)]
+		if err := readPart(state, part, at); err != nil {
+			return err
+		}
+		h.Write(part)
 	}
 	h.Sum(save.Sum[:0])
 	return nil
+}
+
+// readPart fills part with the bytes of a state at an offset.
+func readPart(state io.ReaderAt, part []byte, at uint64) error {
+	n, err := state.ReadAt(part, int64(at))
+	if n == len(part) {
+		return nil
+	}
+	if errors.Is(err, io.EOF) {
+		err = io.ErrUnexpectedEOF
+	}
+	return fmt.Errorf("%w: %w", ErrUnreadable, err)
 }
 
 // Save sends one node what it lacks of a state, and then the command that saves it.
@@ -51,8 +67,8 @@ func Save(node Caller, save *processor.Command, state io.ReaderAt) error {
 	for save.IsFile() && call.Offset < call.Size {
 		n := int(min(wire.MaxCallData, call.Size-call.Offset))
 		call.Data = slices.Grow(call.Data[:0], n)[:n]
-		if got, err := state.ReadAt(call.Data, int64(call.Offset)); got < n {
-			return fmt.Errorf("%w: %w", ErrUnreadable, err)
+		if err := readPart(state, call.Data, call.Offset); err != nil {
+			return err
 		}
 		r, err := node(&call)
 		if err != nil {

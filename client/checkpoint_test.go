@@ -1,0 +1,44 @@
+package client_test
+
+import (
+	"context"
+	"io"
+	"testing"
+
+	"github.com/cantus-bus/cantus/client"
+	"github.com/cantus-bus/cantus/client/fake"
+	"github.com/cantus-bus/cantus/internal/bubble"
+)
+
+// zeros is a source of zeros that calls itself with the size of each read.
+type zeros func(n int)
+
+func (z zeros) ReadAt(p []byte, _ int64) (int, error) {
+	z(len(p))
+	clear(p)
+	return len(p), nil
+}
+
+const largeSize = 300 << 10
+
+// largeState returns a state that is saved as a file. It calls onRead before each read.
+func largeState(onRead zeros) client.State { return io.NewSectionReader(onRead, 0, largeSize) }
+
+// TestCheckpointStopsEarly checks that a state is not read in vain.
+func TestCheckpointStopsEarly(t *testing.T) {
+	bubble.Test(t, t.Name(), func(t *testing.T) {
+		r := newRig(t, fake.Options{})
+		r.publish("in", 1)
+		p := r.processor()
+		ctx, cancel := context.WithCancel(r.ctx)
+		defer cancel()
+		reads := 0
+		state := largeState(func(int) { reads++; cancel() })
+		r.wantError(p.Checkpoint(ctx, p.Position(), "", state), context.Canceled)
+		r.processor()
+		r.wantError(p.Checkpoint(r.ctx, r.commitAsync(p).To, "", state), client.ErrFenced)
+		if reads != 1 {
+			t.Errorf("the state was read %d times, want only the read that ended the context", reads)
+		}
+	})
+}
