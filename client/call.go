@@ -49,13 +49,24 @@ type caller struct {
 }
 
 // try calls use with one node after another, until it succeeds or a node gives a final answer.
+// RetryTimeout begins with the first failure, because an upload alone may take longer.
 func (k *caller) try(ctx context.Context, use func(*conn) error) error {
-	return k.c.retry(ctx, k.op, isRefusal, k.route.attempts(ctx, k.c, func(cn *conn) error {
+	attempt := k.route.attempts(ctx, k.c, func(cn *conn) error {
 		if err := k.check(cn); err != nil {
 			return err
 		}
 		return use(cn)
-	}))
+	})
+	first := attempt()
+	if first == nil {
+		return nil
+	}
+	return k.c.retry(ctx, k.op, isRefusal, func() (err error) {
+		if err, first = first, nil; err == nil {
+			err = attempt()
+		}
+		return err
+	})
 }
 
 // check returns an error if the node is too old for calls, or has another stream.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"testing"
+	"time"
 
 	"github.com/cantus-bus/cantus/client"
 	"github.com/cantus-bus/cantus/client/fake"
@@ -23,6 +24,25 @@ const largeSize = 300 << 10
 
 // largeState returns a state that is saved as a file. It calls onRead before each read.
 func largeState(onRead zeros) client.State { return io.NewSectionReader(onRead, 0, largeSize) }
+
+// TestLongCheckpointIsRetried loses the connection of an upload that has taken longer than
+// RetryTimeout.
+func TestLongCheckpointIsRetried(t *testing.T) {
+	bubble.Test(t, t.Name(), func(t *testing.T) {
+		r := newRig(t, fake.Options{})
+		p := r.processor()
+		read := 0
+		r.must(p.Checkpoint(r.ctx, p.Position(), "", largeState(func(n int) {
+			if read += n; read == 2*largeSize { // once for the sum, and once for the upload
+				time.Sleep(2 * client.DefaultRetryTimeout)
+				r.b.DropConns(0)
+			}
+		})))
+		if read <= 2*largeSize {
+			t.Error("the upload was not repeated")
+		}
+	})
+}
 
 // TestCheckpointStopsEarly checks that a state is not read in vain.
 func TestCheckpointStopsEarly(t *testing.T) {
