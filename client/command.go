@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/cantus-bus/cantus/internal/record"
 )
@@ -25,7 +26,7 @@ func (p *Producer) commandBatch(command []byte) *batch {
 func (p *Producer) execute(ctx context.Context, op string, command []byte) error {
 	b, w := p.commandBatch(command), newWaiter()
 	b.callbacks[0] = w.done
-	if err := p.queueAtomic(ctx, b); err != nil {
+	if err := p.queueAtomic(ctx, b, time.Now()); err != nil {
 		return withOp(op, err)
 	}
 	_, err := w.wait(ctx, func() string { return op })

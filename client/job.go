@@ -80,7 +80,7 @@ func (j *Job) settle(ctx context.Context, item group.Item, outputs []Outgoing,
 	done func(error)) (err error) {
 	m := j.member
 	item.Seq, item.Token = j.id, j.Token
-	s := settlement{item: item, done: done}
+	s := settlement{item: item, done: done, asked: time.Now()}
 	if len(outputs) > 0 {
 		s.batch = m.settleBatch([]settlement{s})
 		err = m.producer.addAll(s.batch, outputs)
@@ -101,7 +101,8 @@ func (j *Job) settle(ctx context.Context, item group.Item, outputs []Outgoing,
 type settlement struct {
 	item  group.Item
 	done  func(error) // may be nil
-	batch *batch      // the action with its outputs; nil if it has none
+	asked time.Time
+	batch *batch // the action with its outputs; nil if it has none
 }
 
 // settleBatch returns a batch with the command for some actions.
@@ -120,7 +121,7 @@ func (m *Member) send(list []settlement, done func(error)) {
 		b = m.settleBatch(list)
 	}
 	b.callbacks[0] = func(_ Ack, err error) { done(m.report(list, err)) }
-	if err := m.producer.queueAtomic(context.Background(), b); err != nil {
+	if err := m.producer.queueAtomic(context.Background(), b, list[len(list)-1].asked); err != nil {
 		done(m.report(list, err))
 	}
 }

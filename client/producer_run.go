@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -173,21 +174,25 @@ func (p *Producer) deadlineLocked() time.Time {
 func (p *Producer) expire() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.mu.opening == newNumbers {
+		p.roomChangedLocked() // the callers of queueAtomic check their own deadlines
+	}
 	d := p.deadlineLocked()
 	if d.IsZero() || time.Now().Before(d) {
 		return
 	}
-	cause := p.mu.lastFailure
-	if cause == nil {
-		cause = errors.New("no answer from the server")
-	}
-	cause = gaveUp(p.o.RetryTimeout, cause)
+	cause := p.whyGiveUpLocked()
 	if len(p.mu.queue) > 0 || p.o.StopOnGiveUp {
 		p.abandonLocked(cause)
 	}
 	if d := p.deadlineLocked(); !d.IsZero() && !time.Now().Before(d) {
 		p.dropCurrentLocked(cause)
 	}
+}
+
+// whyGiveUpLocked returns the cause for messages whose RetryTimeout has passed.
+func (p *Producer) whyGiveUpLocked() error {
+	return gaveUp(p.o.RetryTimeout, cmp.Or(p.mu.lastFailure, errors.New("no answer from the server")))
 }
 
 // reconnectIfDue connects to the best node if that is necessary and the pause is over. It returns

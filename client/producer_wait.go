@@ -55,7 +55,7 @@ func (p *Producer) PublishAtomic(ctx context.Context, messages []Outgoing,
 	}
 	w := newWaiter()
 	b.callbacks = append(b.callbacks, w.done)
-	if err := p.queueAtomic(ctx, b); err != nil {
+	if err := p.queueAtomic(ctx, b, time.Now()); err != nil {
 		return Ack{}, err
 	}
 	return w.wait(ctx, func() string { return "publish to " + messages[0].Topic })
@@ -110,19 +110,27 @@ func (p *Producer) preconditions(list []Precondition) (pre []record.Precondition
 	return pre, nil
 }
 
-// queueAtomic queues the batch after everything that was published before.
-func (p *Producer) queueAtomic(ctx context.Context, b *batch) error {
-	size := b.size()
+// queueAtomic queues the batch after everything that was published before. While the producer has
+// given up and cannot be opened again, it waits only for RetryTimeout after the time asked.
+func (p *Producer) queueAtomic(ctx context.Context, b *batch, asked time.Time) error {
+	size, late := b.size(), false
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	err := p.waitLocked(ctx, func() bool {
-		if p.mu.opening == newNumbers || len(p.mu.queue)+2 > MaxInflightBatches {
+		if p.mu.opening == newNumbers {
+			late = p.o.RetryTimeout > 0 && time.Since(asked) >= p.o.RetryTimeout
+			return late
+		}
+		if len(p.mu.queue)+2 > MaxInflightBatches {
 			return false
 		}
 		fits := p.mu.messages+b.numbers() <= p.o.MaxInflightMessages &&
 			p.mu.bytes+size <= p.o.MaxInflightBytes
 		return fits || p.mu.messages == 0
 	})
+	if late {
+		err = givenUpError(false, p.whyGiveUpLocked())
+	}
 	if err != nil {
 		return err
 	}

@@ -40,23 +40,29 @@ func singleNode(t testing.TB) string {
 	return addr
 }
 
-// singleBroker is like singleNode, and also returns the broker.
-func singleBroker(t testing.TB) (*transporttest.Broker, string) {
+// newBroker starts a broker without raft.
+func newBroker(t testing.TB) *transporttest.Broker {
 	b, err := transporttest.New(stream.Options{Tip: tipstore.Options{SizeBytes: 64 << 20,
 		ChunkBytes: 4 << 20}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	addr, stop, err := serve(b)
-	if err != nil {
-		t.Fatal(err)
-	}
 	t.Cleanup(func() {
-		stop()
 		if err := b.Close(); err != nil {
 			t.Error(err)
 		}
 	})
+	return b
+}
+
+// singleBroker is like singleNode, and also returns the broker.
+func singleBroker(t testing.TB) (*transporttest.Broker, string) {
+	b := newBroker(t)
+	addr, stop, err := serve(b)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(stop)
 	return b, addr
 }
 

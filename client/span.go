@@ -111,7 +111,7 @@ func (o *Output) commit(ctx context.Context, done func(Ack, error)) error {
 			done(a, err)
 		}
 	}
-	if err := p.producer.queueAtomic(ctx, b); err != nil {
+	if err := p.producer.queueAtomic(ctx, b, time.Now()); err != nil {
 		return withOp(p.commitOp(), err)
 	}
 	o.batch = nil
