@@ -124,11 +124,17 @@ func (m *Member) nextFetch(n int) group.Fetch {
 	return group.Fetch{Member: m.name, Number: m.fetches + 1, Count: min(n, group.MaxJobs)}
 }
 
-// fetchWait is how long one request waits for jobs.
-const fetchWait = 5 * time.Second
+const (
+	// fetchWait is how long one request waits for jobs.
+	fetchWait = 5 * time.Second
+	// minTurnWait is how long a Fetch with a shorter wait waits for its turn. If there are jobs,
+	// the one before it returns sooner.
+	minTurnWait = time.Second
+)
 
 // Fetch leases up to n jobs, oldest first. It returns as soon as there is one, or with none after
-// wait. Jobs and their messages stay valid. Calls of Fetch take turns.
+// wait. Jobs and their messages stay valid. Calls of Fetch take turns: one whose turn does not
+// come within wait, or 1 s if that is longer, returns no jobs.
 //
 // If ctx ends while jobs are on their way, the next Fetch returns them, whatever its n.
 func (m *Member) Fetch(ctx context.Context, n int, wait time.Duration) ([]Job, error) {
@@ -136,6 +142,8 @@ func (m *Member) Fetch(ctx context.Context, n int, wait time.Duration) ([]Job, e
 	select {
 	case m.fetching <- struct{}{}:
 		defer func() { <-m.fetching }()
+	case <-time.After(max(wait, minTurnWait)):
+		return nil, nil
 	case <-ctx.Done():
 		return nil, fmt.Errorf("group %s: fetch: %w", m.group, ctx.Err())
 	}

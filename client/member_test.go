@@ -84,3 +84,18 @@ func TestMemberGivesUp(t *testing.T) {
 		r.must(ctx.Err())
 	})
 }
+
+// TestFetchBehindAnother checks that a Fetch does not wait as long as the one before it.
+func TestFetchBehindAnother(t *testing.T) {
+	bubble.Test(t, t.Name(), func(t *testing.T) {
+		r, m, _ := joinInBubble(t, 0)
+		go func() { _, _ = m.Fetch(r.ctx, 1, time.Minute) }()
+		synctest.Wait()
+		began := time.Now()
+		jobs, err := m.Fetch(r.ctx, 1, 2*time.Second)
+		if took := time.Since(began); len(jobs) > 0 || err != nil || took != 2*time.Second {
+			t.Errorf("%d jobs and the error %v after %v", len(jobs), err, took)
+		}
+		r.must(m.Leave(r.ctx))
+	})
+}
