@@ -94,6 +94,19 @@ func TestOutcomes(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
+
+	// This topic is as long as a topic can be, so that of its result is too long.
+	p, err := c.Producer(t.Context(), client.ProducerOptions{})
+	check(t, err)
+	check(t, p.Publish(t.Context(), jobTopics+strings.Repeat("x", 512-len(jobTopics)),
+		[]byte(web.URL)))
+	check(t, p.Close(t.Context()))
+	for m, err := range sub.Messages(running) {
+		if check(t, err); m.Topic != "dead/downloads" {
+			t.Errorf("a job whose result cannot be published ends in %s", m.Topic)
+		}
+		break
+	}
 }
 
 // TestStop stops the pool in the middle of a job. The job must be free long before its lease ends,

@@ -49,7 +49,13 @@ func handle(ctx context.Context, job *client.Job, lease time.Duration) error {
 	log.Printf("job %d: %s", job.Seq, result)
 	// The result is part of the ack, so it is published once, however often the job was done.
 	topic := resultTopics + strings.TrimPrefix(job.Topic, jobTopics)
-	return job.Ack(ctx, client.Outgoing{Topic: topic, Payload: result})
+	err = job.Ack(ctx, client.Outgoing{Topic: topic, Payload: result})
+	if errors.Is(err, client.ErrBadTopic) || errors.Is(err, client.ErrTooLarge) ||
+		errors.Is(err, client.ErrTooManyTopics) {
+		// An error would stop the program, and this job would then stop each of the others.
+		return job.Term(ctx, err.Error())
+	}
+	return err
 }
 
 // keepLease extends the lease of a job until that fails or ctx ends.
