@@ -28,7 +28,7 @@ type Restorer struct {
 
 // Restore brings the application to the state at the processor's position. Call it before Spans.
 // After an error the state must not be used. Restore returns ErrGone if it needs messages that the
-// cluster no longer keeps.
+// cluster no longer keeps. To prevent that, save a checkpoint before the first commit.
 func (p *Processor) Restore(ctx context.Context, r Restorer) error {
 	k := &caller{c: p.c, op: "restore processor " + p.info.Name, stream: p.stream}
 	if p.reader.sub != nil {

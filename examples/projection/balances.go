@@ -89,12 +89,13 @@ func project(ctx context.Context, c *client.Client, interval time.Duration) erro
 	return nil
 }
 
-// restore returns the balances at the position of p.
+// restore returns the balances at the position of p, and makes sure that there is a checkpoint.
 func restore(ctx context.Context, p *client.Processor) (balances, error) {
-	b := balances{}
+	b, loaded := balances{}, false
 	err := p.Restore(ctx, client.Restorer{
 		Usable: func(c client.Checkpoint) bool { return c.Version == stateVersion },
 		Load: func(_ client.Checkpoint, state io.Reader) error {
+			loaded = true
 			return json.NewDecoder(state).Decode(&b)
 		},
 		Apply: func(m client.Message) error {
@@ -102,6 +103,11 @@ func restore(ctx context.Context, p *client.Processor) (balances, error) {
 			return nil
 		},
 	})
+	if err == nil && !loaded {
+		// Without a checkpoint, the cluster may drop each booking as soon as it is committed. Then
+		// the next start could not replay it.
+		err = save(ctx, p, p.Position(), b)
+	}
 	return b, err
 }
 

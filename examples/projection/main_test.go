@@ -129,9 +129,9 @@ func (b *bank) checkResult() {
 	}
 }
 
-// TestKillAndRestart kills the program several times while it works. Only the second run saves
-// checkpoints. So the runs restore from nothing, from bookings alone, and from a checkpoint and the
-// bookings after it.
+// TestKillAndRestart kills the program several times while it works. The first run saves only
+// its empty state, and only the second saves more. So the runs restore from nothing, from all
+// bookings, and from a checkpoint and the bookings after it.
 func TestKillAndRestart(t *testing.T) {
 	b := newBank(t)
 	for _, checkpoint := range []string{"1h", "0s", "1h", "1h"} {
@@ -140,7 +140,11 @@ func TestKillAndRestart(t *testing.T) {
 		b.runUntil(checkpoint, func() bool {
 			p, _ := b.c.DescribeProcessor(t.Context(), "balances") // it may not exist yet
 			sent := len(b.sent()) > before || b.finished("balances") && b.finished("mailer")
-			return sent && (checkpoint != "0s" || len(p.Checkpoints) > 0)
+			if p.Position.Seq() > 0 && len(p.Checkpoints) == 0 {
+				t.Error("without a checkpoint, retention may drop bookings that a restart needs")
+				return true
+			}
+			return sent && (checkpoint != "0s" || len(p.Checkpoints) > 1)
 		})
 		t.Logf("killed after %d of %d mails", len(b.sent()), len(b.mails))
 	}
