@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/cantus-bus/cantus/client/internal/retry"
@@ -101,7 +100,7 @@ func (cn *conn) call(ctx context.Context, op string, call *wire.Call) (wire.Retu
 		limited, cancel = context.WithTimeout(ctx, callTimeout)
 		defer cancel()
 	}
-	a := cn.request(limited, op, func(out []byte, id uint32) []byte {
+	a := cn.request(limited, op, wire.TReturn, func(out []byte, id uint32) []byte {
 		return wire.AppendCall(out, id, call)
 	})
 	if a.err != nil && limited.Err() != nil && ctx.Err() == nil {
@@ -113,13 +112,3 @@ func (cn *conn) call(ctx context.Context, op string, call *wire.Call) (wire.Retu
 // callTimeout is how long a node may take for a call before another one is tried. It may have to
 // check or fetch a large file first.
 const callTimeout = time.Minute
-
-// onReturn passes a reply to the call that waits for it.
-func (cn *conn) onReturn(f *wire.Frame) error {
-	r, err := wire.DecodeReturn(f.Body)
-	if w, ok := cn.take(f.ID); ok && w.queried != nil {
-		r.Data = slices.Clone(r.Data)
-		w.queried <- queryAnswer{returned: r, err: err}
-	}
-	return err
-}

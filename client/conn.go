@@ -61,20 +61,15 @@ type conn struct {
 	}
 }
 
-// pending is a request that waits for its answer: a batch, the opening of a producer, or a query.
+// pending is a batch or a request that waits for its answer.
 type pending struct {
-	p      *Producer
-	b      *batch
-	gen    uint32
-	opened chan openAnswer // for an opening; has room for the answer
+	p   *Producer
+	b   *batch
+	gen uint32
 
-	queried chan queryAnswer // for a query; has room for the answer
-	op      string           // for the errors of a query
-}
-
-type openAnswer struct {
-	opened wire.ProducerOpened
-	err    error
+	want    wire.Type  // of the reply to a request
+	replied chan reply // nil for a batch; has room for the reply
+	op      string     // for the errors of a request
 }
 
 // usable reports whether the connection can take new work.
@@ -109,11 +104,8 @@ func (cn *conn) fail(err error) {
 		cn.c.log.Warn("connection lost", "server", cn.addr, "node", cn.nodeID, "cause", err)
 	}
 	for _, w := range waiting {
-		if w.opened != nil {
-			w.opened <- openAnswer{err: err}
-		}
-		if w.queried != nil {
-			w.queried <- queryAnswer{err: err}
+		if w.replied != nil {
+			w.replied <- reply{err: err}
 		}
 	}
 	for _, l := range links {

@@ -63,28 +63,13 @@ func (cn *conn) writeAliasesLocked(b *batch) {
 // openProducer requests the next epoch of a producer's id and waits for the answer.
 func (cn *conn) openProducer(ctx context.Context,
 	id record.ProducerID) (wire.ProducerOpened, error) {
-	ch := make(chan openAnswer, 1)
-	cn.mu.Lock()
-	req, err := cn.nextIDLocked()
-	if err != nil {
-		cn.mu.Unlock()
-		return wire.ProducerOpened{}, err
+	r := cn.request(ctx, opOpen, wire.TProducerOpened, func(out []byte, req uint32) []byte {
+		return wire.AppendOpenProducer(out, req, wire.OpenProducer{ID: id})
+	})
+	if r.err == nil && r.opened.Code != 0 {
+		r.err = remote(opOpen, wire.Error{Code: r.opened.Code, Detail: r.opened.Detail})
 	}
-	cn.mu.out = wire.AppendOpenProducer(cn.mu.out, req, wire.OpenProducer{ID: id})
-	cn.mu.pending[req] = pending{opened: ch}
-	cn.mu.Unlock()
-	cn.wakeWriter()
-	select {
-	case a := <-ch:
-		if a.err == nil && a.opened.Code != 0 {
-			a.err = remote("open producer",
-				wire.Error{Code: a.opened.Code, Detail: a.opened.Detail})
-		}
-		return a.opened, a.err
-	case <-ctx.Done():
-		cn.take(req)
-		return wire.ProducerOpened{}, ctx.Err()
-	}
+	return r.opened, r.err
 }
 
 // forget makes the connection ignore all answers for p that are still to come, because the batches

@@ -31,8 +31,8 @@ func (cn *conn) dispatch(f *wire.Frame) error {
 		return cn.queueFrame(f)
 	case wire.TTopicNames:
 		return cn.onTopicNames(f)
-	case wire.TProducerOpened:
-		return cn.onOpened(f)
+	case wire.TProducerOpened, wire.TAnswer, wire.TReturn:
+		return cn.onReply(f)
 	case wire.TTopology:
 		t, err := wire.DecodeTopology(f.Body, cn.version)
 		if err != nil {
@@ -41,10 +41,6 @@ func (cn *conn) dispatch(f *wire.Frame) error {
 		return cn.onTopology(&t)
 	case wire.TPing:
 		cn.send(func(out []byte) []byte { return wire.AppendEmpty(out, wire.TPong, f.ID) })
-	case wire.TAnswer:
-		return cn.onAnswer(f)
-	case wire.TReturn:
-		return cn.onReturn(f)
 	case wire.TPong:
 	case wire.TGoodbye:
 		cn.leaving.Store(true)
@@ -78,17 +74,6 @@ func (cn *conn) onAck(f *wire.Frame) error {
 	return nil
 }
 
-func (cn *conn) onOpened(f *wire.Frame) error {
-	o, err := wire.DecodeProducerOpened(f.Body)
-	if err != nil {
-		return err
-	}
-	if w, ok := cn.take(f.ID); ok && w.opened != nil {
-		w.opened <- openAnswer{opened: o}
-	}
-	return nil
-}
-
 func (cn *conn) onTopicNames(f *wire.Frame) error {
 	names, err := wire.DecodeTopicNames(f.Body)
 	if err != nil {
@@ -118,10 +103,8 @@ func (cn *conn) onError(f *wire.Frame) error {
 	switch {
 	case !ok:
 		cn.endLink(f.ID, &e)
-	case w.opened != nil:
-		w.opened <- openAnswer{err: remote("open producer", e)}
-	case w.queried != nil:
-		w.queried <- queryAnswer{err: remote(w.op, e)}
+	case w.replied != nil:
+		w.replied <- reply{err: remote(w.op, e)}
 	default:
 		w.p.onAck(w, &wire.Ack{Code: e.Code, Detail: e.Detail}, e.Message)
 	}

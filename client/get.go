@@ -216,56 +216,10 @@ func isAnswer(err error) bool {
 		errors.Is(err, ErrBadTopic) || permanentForRead(err)
 }
 
-// queryAnswer is the result of a query on one connection.
-type queryAnswer struct {
-	answer   wire.Answer
-	returned wire.Return // for a call
-	err      error
-}
-
 // query sends a query to one node and waits for the answer.
 func (cn *conn) query(ctx context.Context, op string, q *wire.Query) (wire.Answer, error) {
-	a := cn.request(ctx, op, func(out []byte, id uint32) []byte {
+	a := cn.request(ctx, op, wire.TAnswer, func(out []byte, id uint32) []byte {
 		return wire.AppendQuery(out, id, q)
 	})
 	return a.answer, a.err
-}
-
-// request sends the query or call that add appends, and waits for the answer.
-func (cn *conn) request(ctx context.Context, op string,
-	add func(out []byte, id uint32) []byte) queryAnswer {
-	ch := make(chan queryAnswer, 1)
-	cn.mu.Lock()
-	id, err := cn.nextIDLocked()
-	if err != nil {
-		cn.mu.Unlock()
-		return queryAnswer{err: err}
-	}
-	cn.mu.out = add(cn.mu.out, id)
-	cn.mu.pending[id] = pending{queried: ch, op: op}
-	cn.mu.Unlock()
-	cn.wakeWriter()
-	select {
-	case a := <-ch:
-		return a
-	case <-ctx.Done():
-		cn.take(id)
-		return queryAnswer{err: ctx.Err()}
-	}
-}
-
-// onAnswer passes an answer to the query that waits for it.
-func (cn *conn) onAnswer(f *wire.Frame) error {
-	w, ok := cn.take(f.ID)
-	if !ok || w.queried == nil {
-		return nil // the query has ended
-	}
-	a, err := wire.DecodeAnswer(f.Body)
-	if err != nil {
-		w.queried <- queryAnswer{err: err}
-		return err
-	}
-	a.Run = slices.Clone(a.Run)
-	w.queried <- queryAnswer{answer: a}
-	return nil
 }
