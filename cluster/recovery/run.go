@@ -39,8 +39,8 @@ import (
 // workSuffix is the end of the name of the folder with the links.
 const workSuffix = ".recovering"
 
-// ErrPartial means that some messages cannot be recovered from the data folder.
-var ErrPartial = errors.New("some messages cannot be recovered from this folder")
+// ErrPartial means that some messages or checkpoints cannot be recovered from the data folder.
+var ErrPartial = errors.New("not everything can be recovered from this folder")
 
 // Options are the options of Run.
 type Options struct {
@@ -52,7 +52,7 @@ type Options struct {
 	// DataDir is the folder to make. It must be empty or not exist. If DataDir is "", Run only
 	// reports what can be recovered.
 	DataDir string
-	// Partial lets Run continue without the messages that cannot be recovered.
+	// Partial lets Run continue without what cannot be recovered.
 	Partial  bool
 	Progress func(done, total int64) // see backup.Restore; may be nil
 	Logger   hclog.Logger            // default: no log
