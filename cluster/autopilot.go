@@ -30,7 +30,8 @@ const typeReplica autopilot.NodeType = "replica"
 // runAutopilot runs autopilot, and adds new nodes, until ctx ends.
 func (l *leadership) runAutopilot(ctx context.Context) {
 	pilot := autopilot.New(l.raft.changes(), (*integration)(l.Node),
-		autopilot.WithPromoter(&promoter{deadFor: l.deadFor, limit: l.opts.CleanupDeadAfter}),
+		autopilot.WithPromoter(&promoter{deadFor: l.deadFor, limit: l.opts.CleanupDeadAfter,
+			hasStates: l.supplyStates(ctx)}),
 		autopilot.WithLogger(l.opts.Logger.Named("autopilot")),
 		autopilot.WithUpdateInterval(l.opts.HeartbeatTimeout),
 		autopilot.WithReconcileInterval(2*l.opts.HeartbeatTimeout))
@@ -39,12 +40,13 @@ func (l *leadership) runAutopilot(ctx context.Context) {
 	<-pilot.Stop()
 }
 
-// promoter implements autopilot.Promoter. Stable nodes become voters, except replicas. Servers that
-// have been dead for longer than limit are removed.
+// promoter implements autopilot.Promoter. Stable nodes become voters when they have the files of
+// checkpoints, except replicas. Servers that have been dead for longer than limit are removed.
 type promoter struct {
 	autopilot.StablePromoter
-	deadFor func(id string) time.Duration
-	limit   time.Duration
+	deadFor   func(id string) time.Duration
+	limit     time.Duration
+	hasStates func(id string) bool
 }
 
 func isReplica(s *autopilot.ServerState) bool { return s.Server.Meta[metaReplica] != "" }
@@ -68,7 +70,7 @@ func (p *promoter) CalculatePromotionsAndDemotions(c *autopilot.Config,
 	all := p.StablePromoter.CalculatePromotionsAndDemotions(c, s)
 	var changes autopilot.RaftChanges
 	for _, id := range all.Promotions {
-		if srv := s.Servers[id]; srv != nil && !isReplica(srv) {
+		if srv := s.Servers[id]; srv != nil && !isReplica(srv) && p.hasStates(string(id)) {
 			changes.Promotions = append(changes.Promotions, id)
 		}
 	}

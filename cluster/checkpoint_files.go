@@ -85,6 +85,22 @@ func unavailable(err error) error {
 	return stream.Refuse(fsm.Unavailable, "%v", err)
 }
 
+// supplyStates returns a function that reports whether a node has the files that a voter needs, and
+// makes it fetch them if not. The function is not safe for concurrent use.
+func (n *Node) supplyStates(ctx context.Context) func(id string) bool {
+	newcomers, logged := n.states.Newcomers(), map[string]bool{}
+	return func(id string) bool {
+		ctx, cancel := context.WithTimeout(ctx, ask.Timeout)
+		defer cancel()
+		err := newcomers.Supply(ctx, id)
+		if err != nil && !logged[id] {
+			logged[id] = true
+			n.log.Info("a node gets no vote until it has the files of checkpoints", "error", err)
+		}
+		return err == nil
+	}
+}
+
 // handOverStates waits until a majority of the other voters has each file that the node id has. It
 // does nothing if that node does not answer: then its copies are lost anyway.
 func (n *Node) handOverStates(ctx context.Context, id string) error {

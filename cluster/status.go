@@ -60,6 +60,10 @@ func (n *Node) Status(ctx context.Context) report.Status {
 	if _, holders := n.stream.Droppable(true); len(holders) > 0 {
 		s.Warnings = append(s.Warnings, holdWarning(holders))
 	}
+	if damaged := n.states.Damaged(); len(damaged) > 0 {
+		s.Warnings = append(s.Warnings, fmt.Sprintf("checkpoint file %v is damaged on this node "+
+			`until it is fetched again: "cantus verify" tells which nodes lack it`, damaged[0].Sum))
+	}
 	if n.removed() { // this node cannot know whether the cluster is healthy
 		s.State, s.Healthy, s.Problems = report.StateDown, false,
 			[]string{"the node that answers: " + removedText}

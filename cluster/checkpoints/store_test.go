@@ -368,6 +368,28 @@ func TestSpread(t *testing.T) {
 	}
 }
 
+func TestNewcomers(t *testing.T) {
+	nodes := newNodes(t, "a", "b", "c")
+	a, b, c := nodes["a"], nodes["b"], nodes["c"]
+	var files [4]File // kept, replaced, lost, and saved later
+	for i := range files {
+		f, state := newState(byte(i))
+		if files[i] = f; i != 2 {
+			must.Do(t, a.upload(f, state))
+		}
+	}
+	a.named, b.full = files[:3], true
+	newcomers := a.Newcomers()
+	if newcomers.Supply(t.Context(), "b") == nil {
+		t.Error("a node without the files may vote")
+	}
+	a.named, b.full = []File{files[3], files[0], files[2]}, false
+	must.Do(t, newcomers.Supply(t.Context(), "b"))
+	b.wantFiles(files[0])
+	must.Do(t, newcomers.Supply(t.Context(), "c"))
+	c.wantFiles(files[0], files[3])
+}
+
 // TestSweep checks each condition under which a file that no applied entry names must stay.
 func TestSweep(t *testing.T) {
 	const window = processor.SaveWindow

@@ -70,6 +70,16 @@ func (s *Store) Lacking() (n int) {
 	return n
 }
 
+// Damaged returns the named files that are known to be damaged.
+func (s *Store) Damaged() (files []File) {
+	for _, f := range s.o.Cluster.Named() {
+		if _, _, damaged := s.lookUp(f.Sum); damaged {
+			files = append(files, f)
+		}
+	}
+	return files
+}
+
 // sweep removes old parts, and the files that no entry names or can name any more. DESIGN.md has
 // the argument. Only one sweep may run at a time.
 func (s *Store) sweep(ctx context.Context) error {

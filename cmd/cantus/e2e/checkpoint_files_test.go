@@ -13,8 +13,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/go-hclog"
 
 	"github.com/cantus-bus/cantus/client"
 	"github.com/cantus-bus/cantus/cluster"
@@ -137,20 +140,40 @@ func TestCheckpointNeedsAMajorityOfDisks(t *testing.T) {
 }
 
 // TestRemovedNodeHandsItsCheckpointsOver removes the node with the only copy of a file, while the
-// disk of the other one is too full for it.
+// disk of the other one is too full for it. So that one votes only on the order of an operator.
 func TestRemovedNodeHandsItsCheckpointsOver(t *testing.T) {
 	t.Parallel()
-	w, state := start(t, 1, nil), largeState(1)
+	withheld := &logWatch{text: "gets no vote until it has the files"}
+	w, state := start(t, 1, func(w *world) {
+		w.change = func(o *cluster.Options) {
+			o.Logger = hclog.New(&hclog.LoggerOptions{Output: withheld})
+		}
+	}), largeState(1)
 	first := w.cluster.Leader()
 	w.saveState(w.connect(), state)
 	w.change = func(o *cluster.Options) {
 		o.MinFreeBytes, o.FreeBytes = 1<<20, func(string) (int64, error) { return 2 << 20, nil }
 	}
-	w.join(false)
+	second := w.add(false)
+	w.eventually("the leader to withhold the vote", withheld.seen.Load)
+	w.must(first.AddNode(w.ctx, second.NodeID(), "", true))
 	if err := w.cluster.Leader().RemoveNode(w.ctx, first.NodeID()); err == nil ||
 		!strings.Contains(err.Error(), "a checkpoint that the others lack") {
 		t.Errorf("RemoveNode returned %v", err)
 	}
+}
+
+// logWatch notes whether a log has had a text.
+type logWatch struct {
+	text string
+	seen atomic.Bool
+}
+
+func (l *logWatch) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte(l.text)) {
+		l.seen.Store(true)
+	}
+	return len(line), nil
 }
 
 // differences returns what verify finds if it does not wait long for repairs.
@@ -186,13 +209,14 @@ func TestDamagedCheckpointIsNamedAndRepaired(t *testing.T) {
 	w.wantRestoredState(w.connectTo(a), state)
 	w.eventually("the repair", func() bool { return hasState(a, state) })
 
-	w.eventually("verify to name both copies", func() bool {
+	w.eventually("verify to name both copies, and the status to warn", func() bool {
 		_ = os.Remove(statePath(a.Dir, state))
 		w.must(os.WriteFile(statePath(b.Dir, state), state[:10], 0o600))
 		file := statePath("", state)
 		found := w.differences(a)
 		return slices.Contains(found, "node "+a.NodeID()+": "+file+" is missing") &&
-			slices.Contains(found, "node "+b.NodeID()+": "+file+" is damaged")
+			slices.Contains(found, "node "+b.NodeID()+": "+file+" is damaged") &&
+			strings.Contains(fmt.Sprint(b.Status(w.ctx).Warnings), "is damaged on this node")
 	})
 	w.must(os.WriteFile(statePath(b.Dir, state), state, 0o600)) // as from a backup
 	w.wantRestoredState(w.connectTo(b), state)

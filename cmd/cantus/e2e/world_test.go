@@ -210,15 +210,22 @@ func (w *world) restart(m *clustertest.Member) {
 	w.shareAddrs()
 }
 
-// join adds a node and waits until it is a voter or, for a read replica, a member.
-func (w *world) join(replica bool) {
+// add starts another node.
+func (w *world) add(replica bool) *clustertest.Member {
 	w.Helper()
 	w.mu.Lock()
+	defer w.mu.Unlock()
 	w.replicas[len(w.cluster.Members)] = replica
 	m := w.cluster.Add()
 	w.shareAddrs()
 	w.addrs = append(w.addrs, w.ports[m.NodeID()][0])
-	w.mu.Unlock()
+	return m
+}
+
+// join adds a node and waits until it is a voter or, for a read replica, a member.
+func (w *world) join(replica bool) {
+	w.Helper()
+	m := w.add(replica)
 	w.eventually("the new node to be a member", func() bool {
 		for _, n := range w.cluster.Leader().Topology().Nodes {
 			if n.ID == m.NodeID() && (n.Voter || replica) {
