@@ -62,9 +62,15 @@ func (b *batch) add(topic uint32, headers []Header, payload []byte, done func(Ac
 	return nil
 }
 
+var errTogether = fmt.Errorf("messages that are published together may have %d bytes: "+
+	"publish fewer or smaller ones", record.MaxBatchBytes)
+
 // addError returns the error for a message that no batch can hold.
 func addError(err error) error {
-	if errors.Is(err, record.ErrTooLarge) || errors.Is(err, record.ErrBatchFull) {
+	switch {
+	case errors.Is(err, record.ErrBatchFull):
+		return &Error{Op: "publish", Code: CodePublishTooLarge, Cause: errTogether}
+	case errors.Is(err, record.ErrTooLarge):
 		return &Error{Op: "publish", Code: CodePublishTooLarge, Cause: err}
 	}
 	return fmt.Errorf("publish: %w", err)

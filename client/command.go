@@ -45,6 +45,7 @@ func (c *Client) firstSeq(ctx context.Context, filters []string, from Start) (ui
 	if from == First() {
 		return 0, nil
 	}
+	from.future = false // a position is never ahead of the stream
 	sub, err := c.Subscribe(ctx, SubscribeOptions{Filters: filters, From: from})
 	if errors.Is(err, ErrGone) {
 		return max(from.value, 1), nil

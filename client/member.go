@@ -107,7 +107,7 @@ func (c *Client) Join(ctx context.Context, name string, o GroupOptions) (*Member
 		m.producer.abort()
 		if errors.Is(err, ErrMismatch) {
 			err = &Error{Op: op, Code: CodeMismatch, Message: "the group has other filters or " +
-				"another order: use another name, or remove the group first"}
+				`another order, see "cantus group show": use another name, or remove the group first`}
 		}
 		return nil, err
 	}

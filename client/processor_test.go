@@ -1,7 +1,9 @@
 package client_test
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -147,6 +149,25 @@ func TestRestoreAvoidsLaggingNode(t *testing.T) {
 				t.Errorf("%d messages were replayed, want %d", applied, i+1)
 			}
 			r.b.Release(node)
+		}
+	})
+}
+
+func TestProcessorErrorsSayWhatToDo(t *testing.T) {
+	bubble.Test(t, "", func(t *testing.T) {
+		r := newRig(t, fake.Options{})
+		r.publish("in", 1)
+		_, err := r.c.Processor(r.ctx, "early",
+			client.ProcessorOptions{Filters: []string{"in"}, From: client.FutureSeq(100)})
+		if !errors.Is(err, client.ErrNotYet) {
+			t.Errorf("a start ahead of the stream: %v", err)
+		}
+		span, err := r.nextSpan(r.processor())
+		r.must(err)
+		r.must(span.Output().Publish("out", make([]byte, 600<<10)))
+		err = span.Output().Publish("out", make([]byte, 600<<10))
+		if !strings.HasSuffix(fmt.Sprint(err), "smaller ones, or set ProcessorOptions.SpanMessages") {
+			t.Errorf("too many outputs: %v", err)
 		}
 	})
 }

@@ -58,10 +58,8 @@ func (o *Output) Publish(topic string, payload []byte, headers ...Header) error 
 	if err == nil {
 		err = o.batch.add(id, headers, payload, nil)
 	}
-	if errors.Is(err, record.ErrBatchFull) {
-		err = &Error{Op: "publish to " + topic, Code: CodePublishTooLarge, Message: fmt.Sprintf(
-			"the span's %d outputs would exceed %d bytes: publish less, or set ProcessorOptions.SpanMessages",
-			o.batch.count()+1, record.MaxBatchBytes)}
+	if errors.Is(err, errTogether) {
+		err = fmt.Errorf("%w, or set ProcessorOptions.SpanMessages", renamed("publish to "+topic, err))
 	}
 	o.err = err
 	return err

@@ -49,7 +49,7 @@ func (n *Node) WriteState(ctx context.Context, sum processor.Sum, size, offset u
 	next, err := n.states.Write(ctx, checkpoints.File{Sum: sum, Size: size}, offset, data)
 	switch {
 	case errors.Is(err, checkpoints.ErrWrongSum):
-		return 0, stream.Refuse(fsm.WrongSum, "%v", err)
+		return 0, stream.Refuse(fsm.WrongSum, "it must not change while it is saved")
 	case errors.Is(err, checkpoints.ErrNoRoom):
 		return 0, stream.Refuse(fsm.DiskFull, "%v", err)
 	}
