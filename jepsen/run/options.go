@@ -56,7 +56,7 @@ const (
 	recoverLimit  = 90 * time.Second
 	calmTime      = 3 * time.Second  // publishing after the healing, but not longer than the faults
 	drainLimit    = 60 * time.Second // for readers to read the rest
-	finalLimit    = 60 * time.Second // for the final reads
+	finalLimit    = 60 * time.Second // for a final read to come further
 	verifyLimit   = 45 * time.Second // until the replicas must be equal
 	degradedLimit = 5 * time.Second  // for each of these steps if the cluster did not recover
 	holdFault     = 2 * time.Second

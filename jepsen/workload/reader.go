@@ -48,6 +48,9 @@ type reader struct {
 	replaceAfter  int
 	untilCaughtUp bool // the reader ends when it has caught up
 
+	advanced func() // is called when furthest has grown; may be nil
+	furthest uint64 // the highest position of all sessions, unless advanced is nil
+
 	// State of the current subscription.
 
 	number   int
@@ -160,6 +163,10 @@ func (r *reader) read(c *client.Client) error {
 		n, caught, err := r.step()
 		if err != nil {
 			return err
+		}
+		if r.position > r.furthest && r.advanced != nil {
+			r.furthest = r.position
+			r.advanced()
 		}
 		messages += n
 		if n > 0 {

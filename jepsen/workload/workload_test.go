@@ -7,12 +7,15 @@ import (
 	"math/rand/v2"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/cantus-bus/cantus/client"
 	"github.com/cantus-bus/cantus/internal/leak"
 	"github.com/cantus-bus/cantus/internal/topic"
 	"github.com/cantus-bus/cantus/jepsen/history"
+	"github.com/cantus-bus/cantus/jepsen/node"
 )
 
 func TestMain(m *testing.M) { leak.VerifyTestMain(m) }
@@ -104,5 +107,16 @@ func TestFind(t *testing.T) {
 	}
 	if _, err := Find("nothing"); err == nil {
 		t.Error("found nothing")
+	}
+}
+
+func TestReadAllGivesUpOnASilentNode(t *testing.T) {
+	silent := &node.Node{Name: "n1"}
+	silent.Place.Listen.Client = "127.0.0.1:1"
+	w := NewWorld(t.Context(), nil, nil, 1, 0)
+	w.addTopics([]string{"a/b/c"})
+	missed := w.ReadAll([]*node.Node{silent}, time.Millisecond)
+	if len(missed) != 2 || !strings.Contains(missed[0], "beyond seq 0 within 1ms") {
+		t.Errorf("missed %q, want both reads", missed)
 	}
 }
