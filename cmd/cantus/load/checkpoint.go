@@ -2,6 +2,7 @@ package load
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -62,7 +63,7 @@ func Checkpoint(ctx context.Context, o CheckpointOptions) (r CheckpointResult, e
 	r.Saving, r.Quiet = saving.result(), quiet.result()
 	r.SaveMS = r.Saving.ElapsedMS / float64(o.Rounds)
 	r.P99Ratio = r.Saving.P99MS / r.Quiet.P99MS
-	return r, nil
+	return r, cmp.Or(r.Saving.refusal(), r.Quiet.refusal())
 }
 
 // steady publishes at a fixed rate from time to time, and adds up the results.

@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -103,10 +104,15 @@ func Publish(ctx context.Context, o PublishOptions) (Result, error) {
 func publishAll(ctx context.Context, o PublishOptions) (Result, error) {
 	o.Clients = 2
 	r, err := Publish(ctx, o)
-	if err == nil && r.FirstError != nil {
-		err = fmt.Errorf("%d messages were refused; the first: %w", r.Refused, r.FirstError)
+	return r, cmp.Or(err, r.refusal())
+}
+
+// refusal returns an error if any message was refused.
+func (r *Result) refusal() error {
+	if r.FirstError == nil {
+		return nil
 	}
-	return r, err
+	return fmt.Errorf("%d messages were refused; the first: %w", r.Refused, r.FirstError)
 }
 
 // topicNames returns n topics, a thousand in each partition.
