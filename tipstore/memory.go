@@ -30,9 +30,7 @@ func (m *memory) take(n int) ([]byte, error) {
 			n, err)
 	}
 	if n >= hugePageBytes {
-		// Huge pages save TLB misses when a merge jumps between records. A kernel without huge
-		// pages returns an error, which does no harm.
-		_ = unix.Madvise(b, unix.MADV_HUGEPAGE)
+		useHugePages(b)
 	}
 	m.mapped = append(m.mapped, b)
 	return b, nil
