@@ -193,8 +193,9 @@ func (x *windowRecords) writePartition(out *histfile.Writer, node topic.ID, plan
 	if err := out.BeginPartition(node, plan); err != nil {
 		return err
 	}
-	for batch := range slices.Chunk(spans, 64) {
+	for batch := range slices.Chunk(spans, topic.PreloadStep) {
 		x.touch(batch)
+		x.preload(out, batch)
 		for _, s := range batch {
 			if err := x.writeRecords(out, x.runs[s.run][s.from:s.to], share); err != nil {
 				return err
@@ -233,4 +234,13 @@ func (x *windowRecords) touch(spans []span) {
 		sum += b[0] + b[len(b)/2] + b[len(b)-1]
 	}
 	x.touched = sum
+}
+
+// preload tells the writer the first topic of each span.
+func (x *windowRecords) preload(out *histfile.Writer, spans []span) {
+	ids := make([]topic.ID, 0, topic.PreloadStep)
+	for _, s := range spans {
+		ids = append(ids, topic.ID(record.Record(x.runs[s.run][s.from:]).Topic()))
+	}
+	out.Preload(ids)
 }

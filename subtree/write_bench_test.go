@@ -17,7 +17,7 @@ func BenchmarkWrite(b *testing.B) {
 		partitions, topics, stores int
 		noise                      bool
 	}{{1, 1, 1, false}, {1, 1000, 16, false}, {1, 1000, 16, true}, {100, 50, 16, false},
-		{1000, 1000, 3, false}} {
+		{1000, 1000, 3, false}, {5, 20_000, 1, false}} {
 		b.Run(fmt.Sprintf("%dx%d/noise=%t", c.partitions, c.topics, c.noise), func(b *testing.B) {
 			s := newBenchStream(b, c.partitions, c.topics)
 			s.noise = c.noise

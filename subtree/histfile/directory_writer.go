@@ -3,6 +3,7 @@ package histfile
 import (
 	"encoding/binary"
 	"fmt"
+	"runtime"
 	"slices"
 
 	"github.com/cantus-bus/cantus/internal/topic"
@@ -46,6 +47,25 @@ func (w *Writer) topic(id topic.ID) (*topicWriter, error) {
 	*t = topicWriter{topic: id, store: uint32(store), runs: t.runs[:0]}
 	w.footer.maxTopic = max(w.footer.maxTopic, id)
 	return t, nil
+}
+
+// Preload brings into the processor's cache what Add will read for some topics. It changes nothing.
+// In a partition with many topics, Add would otherwise wait for two misses, one after the other.
+func (w *Writer) Preload(ids []topic.ID) {
+	var places [topic.PreloadStep]uint32
+	ids = ids[:min(len(ids), len(places))]
+	for i, id := range ids {
+		if int(id) < len(w.byTopic) {
+			places[i] = w.byTopic[id]
+		}
+	}
+	var sum uint32
+	for _, i := range places[:len(ids)] {
+		if int(i) < len(w.topics) {
+			sum += uint32(w.topics[i].topic) + uint32(cap(w.topics[i].runs))
+		}
+	}
+	runtime.KeepAlive(sum)
 }
 
 // addBlock notes that a block of the topic's section holds the topic. Blocks must not decrease.
