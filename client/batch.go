@@ -4,10 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cantus-bus/cantus/client/internal/topics"
 	"github.com/cantus-bus/cantus/internal/record"
+	"github.com/cantus-bus/cantus/internal/topic"
 )
 
 // batch is a batch of messages of one producer with consecutive numbers. It is filled, sealed,
@@ -150,6 +152,9 @@ func (c *Client) topicID(name string) (uint32, error) {
 func topicError(name string, err error) error {
 	if errors.Is(err, topics.ErrFull) {
 		return &Error{Op: "publish to " + name, Code: CodeTooManyTopics, Message: err.Error()}
+	}
+	if bad, ok := errors.AsType[*topic.Error](err); ok {
+		bad.Name = strings.Clone(bad.Name) // see PublishBytes
 	}
 	return &Error{Op: "publish", Code: CodeBadTopic, Cause: err}
 }

@@ -30,7 +30,8 @@
 //   - Publish does not wait for the outcome. It gathers messages into batches and keeps many
 //     batches in flight. ProducerOptions.OnAck reports the outcome of each batch, and Flush waits
 //     for all of them.
-//   - PublishAsync is like Publish, with a callback for the one message.
+//   - PublishAsync is like Publish, with a callback for the one message. PublishBytes takes the
+//     topic from a buffer.
 //   - PublishAtomic publishes several messages together or not at all. Preconditions can make it
 //     depend on the last messages of some topics.
 //

@@ -3,6 +3,7 @@ package client_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -44,6 +45,33 @@ func TestManyTopics(t *testing.T) {
 		for _, m := range list {
 			if m.Topic != string(m.Payload) {
 				t.Fatalf("message %d is on %s, want %s", m.Seq, m.Topic, m.Payload)
+			}
+		}
+	})
+}
+
+// TestPublishBytes overwrites the topic after each call, with few topics and with many.
+func TestPublishBytes(t *testing.T) {
+	bubble.Test(t, t.Name(), func(t *testing.T) {
+		r := newRig(t, fake.Options{})
+		p, name := r.producer(client.ProducerOptions{}), make([]byte, 0, 32)
+		for i := range client.ManyTopics + 1000 {
+			name = fmt.Append(name[:0], "t/", i)
+			r.must(p.PublishBytes(r.ctx, name, name, nil))
+			clear(name)
+		}
+		name = append(name[:0], "a//b"...)
+		err := p.PublishBytes(r.ctx, name, nil, nil)
+		clear(name)
+		if r.wantError(err, client.ErrBadTopic); !strings.Contains(err.Error(), "a//b") {
+			t.Errorf("the error has lost its topic: %v", err)
+		}
+		r.must(p.Flush(r.ctx))
+		list := r.b.Messages()
+		for i := range client.ManyTopics + 1000 {
+			want := fmt.Sprint("t/", i)
+			if list[i].Topic != want || string(list[i].Payload) != want {
+				t.Fatalf("message %d is on %q, want %s", i, list[i].Topic, want)
 			}
 		}
 	})

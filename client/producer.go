@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unsafe"
 
 	"github.com/cantus-bus/cantus/client/internal/retry"
 	"github.com/cantus-bus/cantus/client/internal/topics"
@@ -194,6 +195,14 @@ func (p *Producer) PublishAsync(ctx context.Context, topic string, payload []byt
 	return p.publish(ctx, topic, payload, headers, done)
 }
 
+// PublishBytes is like PublishAsync for a topic that the caller builds in a buffer. It saves the
+// allocation of a string for each message. The caller may reuse the buffer. done may be nil.
+func (p *Producer) PublishBytes(ctx context.Context, topic, payload []byte, done func(Ack, error),
+	headers ...Header) error {
+	name := unsafe.String(unsafe.SliceData(topic), len(topic))
+	return p.publish(ctx, name, payload, headers, done)
+}
+
 // PublishSync publishes a message and waits until a majority of the cluster has it on disk. If ctx
 // ends while the message is in flight, PublishSync returns ErrUnknownFate, because the message may
 // still be published.
@@ -206,7 +215,7 @@ func (p *Producer) PublishSync(ctx context.Context, topic string, payload []byte
 	return w.wait(ctx, func() string { return "publish to " + topic })
 }
 
-// publish adds a message to the current batch.
+// publish adds a message to the current batch. Neither it nor its error keeps the bytes of topic.
 func (p *Producer) publish(ctx context.Context, topic string, payload []byte, headers []Header,
 	done func(Ack, error)) error {
 	id, err := p.c.topics.IDOrLate(topic)
