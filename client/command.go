@@ -22,6 +22,15 @@ func (p *Producer) commandBatch(command []byte) *batch {
 	return b
 }
 
+// recycle takes back a batch of commandBatch that was not sent.
+func (p *Producer) recycle(b *batch) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.mu.free) < MaxInflightBatches {
+		p.mu.free = append(p.mu.free, b)
+	}
+}
+
 // execute sends a command without outputs, and waits for its outcome.
 func (p *Producer) execute(ctx context.Context, op string, command []byte) error {
 	b, w := p.commandBatch(command), newWaiter()

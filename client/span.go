@@ -32,8 +32,8 @@ func (s *Span) Len() int { return s.messages.Len() }
 // Messages returns an iterator over the messages. They are valid as long as the span.
 func (s *Span) Messages() iter.Seq[Message] { return s.messages.All() }
 
-// Output returns the output of the span. It must be committed before the next span, even if it has
-// no messages.
+// Output returns the output of the span. It must be committed or postponed before the next span,
+// even if it has no messages.
 func (s *Span) Output() *Output { return &s.output }
 
 // Output collects the messages that are published when a span is committed.
@@ -85,6 +85,22 @@ func (o *Output) Commit(ctx context.Context) error {
 // their way. If one fails, so do all later ones, and Spans and Flush return its error.
 func (o *Output) CommitAsync(ctx context.Context) error { return o.commit(ctx, nil) }
 
+// Postpone ends a span that has no outputs without a commit. The next commit covers it, too. This
+// saves an entry of the log for each span, in a processor that seldom publishes. Until that commit
+// the position stays where it is, and the next instance would get the span's messages again.
+func (o *Output) Postpone() error {
+	switch {
+	case o.batch == nil:
+		return errCommitted
+	case o.err != nil || o.batch.count() > 0:
+		return fmt.Errorf("processor %s: a span with outputs cannot be postponed: commit it",
+			o.p.info.Name)
+	}
+	o.p.producer.recycle(o.batch)
+	o.batch = nil
+	return nil
+}
+
 func (p *Processor) commitOp() string { return "processor " + p.info.Name + ": commit" }
 
 // commit queues the commit. done gets its outcome, and may be nil.
@@ -112,7 +128,7 @@ func (o *Output) commit(ctx context.Context, done func(Ack, error)) error {
 	if err := p.producer.queueAtomic(ctx, b, time.Now()); err != nil {
 		return withOp(p.commitOp(), err)
 	}
-	o.batch = nil
+	o.batch, p.reader.from = nil, to
 	return nil
 }
 
@@ -158,6 +174,7 @@ type spanReader struct {
 	p    *Processor
 	sub  *Subscription // nil before the first span
 	rest Batch         // messages that were received and are in no span yet
+	from uint64        // end of the last span whose commit was begun
 	to   uint64        // end of the last span
 	span Span
 }
@@ -172,7 +189,7 @@ func (r *spanReader) close() {
 func (r *spanReader) next(ctx context.Context) error {
 	p := r.p
 	if r.span.output.batch != nil {
-		return fmt.Errorf("processor %s: the span up to seq %d was not committed", p.info.Name, r.to)
+		return fmt.Errorf("processor %s: the span up to seq %d was not committed or postponed", p.info.Name, r.to)
 	}
 	to, err := r.await(ctx)
 	if err != nil {
@@ -187,7 +204,7 @@ func (r *spanReader) next(ctx context.Context) error {
 		messages, to = r.rest.cut(p.o.SpanMessages)
 	}
 	commit := processor.Command{Op: processor.Commit, Name: p.info.Name, Epoch: p.info.Epoch,
-		From: r.to, To: to}
+		From: r.from, To: to}
 	r.span = Span{From: positionIn(p.stream, r.to), To: positionIn(p.stream, to),
 		messages: messages,
 		output:   Output{p: p, to: to, batch: p.producer.commandBatch(commit.Append(nil))}}

@@ -255,6 +255,43 @@ func spanNotCommitted(e *env) {
 	e.wantCopies(c, 3)
 }
 
+// postponedSpans checks that the next commit covers postponed spans, and nothing else does.
+func postponedSpans(e *env) {
+	c := e.connect()
+	last := e.feed(c, 0, 3)
+	one := client.ProcessorOptions{SpanMessages: 1}
+	p := e.processor(c, one)
+	span := e.spanWithMessages(p)
+	e.must(span.Output().Postpone())
+	if span.Output().Postpone() == nil || span.Output().Commit(e.ctx) == nil {
+		e.Error("a postponed output can still be used")
+	}
+	e.must(p.Close(e.ctx))
+
+	p = e.processor(c, one)
+	var read [][]byte
+	for range 3 {
+		span = e.spanWithMessages(p)
+		for m := range span.Messages() {
+			read = append(read, slices.Clone(m.Payload))
+		}
+		if len(read) < 3 {
+			e.must(span.Output().Postpone())
+		}
+	}
+	for _, payload := range read {
+		e.must(span.Output().Publish(e.topic("out"), payload))
+	}
+	if span.Output().Postpone() == nil {
+		e.Fatal("outputs were postponed")
+	}
+	e.must(span.Output().Commit(e.ctx))
+	if at := e.describe(c).Position; at != last {
+		e.Errorf("the position is %v, want %v", at, last)
+	}
+	e.wantCopies(c, 3)
+}
+
 func unknownProcessor(e *env) {
 	c := e.connect()
 	filters := []string{e.all()}

@@ -81,6 +81,7 @@ func Run(t *testing.T, start func(t *testing.T) Target) {
 		{"ChangedFilters", changedFilters},
 		{"OutputTooLarge", outputTooLarge},
 		{"SpanNotCommitted", spanNotCommitted},
+		{"PostponedSpans", postponedSpans},
 		{"UnknownProcessor", unknownProcessor},
 		{"SmallCheckpoints", smallCheckpoints},
 		{"LargeCheckpoint", largeCheckpoint},
