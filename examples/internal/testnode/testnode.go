@@ -12,7 +12,7 @@ import (
 
 // Start starts a cluster of one node in this process, on free ports of loopback. It returns a
 // client and the address for more. Both are closed at the end of the test.
-func Start(t *testing.T) (c *client.Client, server string) {
+func Start(t testing.TB) (c *client.Client, server string) {
 	check := func(err error) {
 		t.Helper()
 		if err != nil {
