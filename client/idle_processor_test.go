@@ -39,3 +39,51 @@ func TestIdleProcessorIsFenced(t *testing.T) {
 		}
 	})
 }
+
+// TestPostponingProcessor checks that postponed spans can be committed when the stream stands
+// still, and that an instance that never commits learns of a takeover.
+func TestPostponingProcessor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := fake.New(fake.Options{})
+		defer b.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		c, err := client.Connect(ctx, b.ClientOptions())
+		must.Do(t, err)
+		defer c.Close()
+		open := func() *client.Processor {
+			p, err := c.Processor(ctx, "p", client.ProcessorOptions{Filters: []string{"in"}})
+			must.Do(t, err)
+			return p
+		}
+		publish := func() {
+			_, err := b.Publish("in", nil)
+			must.Do(t, err)
+		}
+		p := open()
+		defer p.Close(ctx)
+		publish()
+		for span, err := range p.Spans(ctx) {
+			if must.Do(t, err); span.Len() == 0 {
+				must.Do(t, span.Output().Commit(ctx))
+				break
+			}
+			must.Do(t, span.Output().Postpone())
+		}
+		if p.Position().Seq() != 1 {
+			t.Errorf("the position is %v, want 1", p.Position())
+		}
+
+		defer open().Close(ctx)
+		publish()
+		for span, err := range p.Spans(ctx) {
+			if errors.Is(err, client.ErrFenced) {
+				return
+			}
+			must.Do(t, err)
+			must.Do(t, span.Output().Postpone())
+			time.Sleep(100 * time.Millisecond)
+			publish()
+		}
+	})
+}

@@ -112,7 +112,8 @@ func (p *Processor) takeOver(ctx context.Context, k *caller, open *processor.Com
 	if p.info.Instance != open.Instance {
 		return &Error{Op: k.op, Code: CodeTakenOver, Detail: p.info.Epoch}
 	}
-	p.stream, p.reader = k.stream, spanReader{p: p, from: p.info.Position, to: p.info.Position}
+	p.stream, p.reader = k.stream, spanReader{p: p, from: p.info.Position, to: p.info.Position,
+		checked: time.Now()}
 	p.committed.Store(p.info.Position)
 	return p.producer.checkStream(p.stream)
 }

@@ -87,7 +87,8 @@ func (o *Output) CommitAsync(ctx context.Context) error { return o.commit(ctx, n
 
 // Postpone ends a span that has no outputs without a commit. The next commit covers it, too. This
 // saves an entry of the log for each span, in a processor that seldom publishes. Until that commit
-// the position stays where it is, and the next instance would get the span's messages again.
+// the position stays where it is, and the next instance would get the span's messages again. If no
+// more messages come, an empty span follows.
 func (o *Output) Postpone() error {
 	switch {
 	case o.batch == nil:
@@ -128,7 +129,7 @@ func (o *Output) commit(ctx context.Context, done func(Ack, error)) error {
 	if err := p.producer.queueAtomic(ctx, b, time.Now()); err != nil {
 		return withOp(p.commitOp(), err)
 	}
-	o.batch, p.reader.from = nil, to
+	o.batch, p.reader.from, p.reader.checked = nil, to, time.Now()
 	return nil
 }
 
@@ -177,6 +178,8 @@ type spanReader struct {
 	from uint64        // end of the last span whose commit was begun
 	to   uint64        // end of the last span
 	span Span
+
+	checked time.Time // when the epoch was checked last; a commit does that, too
 }
 
 func (r *spanReader) close() {
@@ -218,10 +221,11 @@ func (r *spanReader) await(ctx context.Context) (to uint64, err error) {
 		r.sub, err = r.p.c.Subscribe(ctx, SubscribeOptions{Filters: r.p.info.Filters,
 			From: After(positionIn(r.p.stream, r.to))})
 	}
-	for checked := time.Now(); err == nil && r.rest.count == 0 && to <= r.to; {
-		if time.Since(checked) >= epochCheckInterval {
+	// An empty span that ends at r.to is of use only to commit spans that were postponed.
+	for err == nil && r.rest.count == 0 && (to < r.to || to == r.from) {
+		if time.Since(r.checked) >= epochCheckInterval {
 			r.p.checkEpoch(ctx)
-			checked = time.Now()
+			r.checked = time.Now()
 		}
 		r.sub.wakeAt = time.Now().Add(emptySpanInterval)
 		var b *Batch
