@@ -14,9 +14,11 @@ import (
 	"github.com/cantus-bus/cantus/examples/treasurehunt/game"
 )
 
-// quietTick is the time between ticks while no events come. It keeps proxies from closing the
-// connections of viewers.
-const quietTick = 10 * time.Second
+// The times between ticks and between checkpoints while no events come.
+const (
+	quietTick       = 10 * time.Second // keeps proxies from closing the connections of viewers
+	quietCheckpoint = time.Hour        // lets the cluster drop old messages
+)
 
 // ProcessorName returns the name of the processor of a scope.
 func ProcessorName(scope game.Scope) string { return "hunt-" + scope.Name }
@@ -67,13 +69,15 @@ func (l *Leaderboard) process(ctx context.Context, interval time.Duration) error
 	defer saving.Wait()
 	due := make(chan struct{}, 1) // gets a token an interval after the last checkpoint
 	timer := time.AfterFunc(interval, func() { due <- struct{}{} })
+	saved, savedAt := uint64(0), time.Now() // events in the last checkpoint of this instance
 	for span, err := range l.p.Spans(ctx) {
 		if err != nil {
 			return err
 		}
 		// Most spans need no commit. An empty one moves the position while no events come.
-		out, saveNow := span.Output(), len(due) > 0
-		if published := l.applySpan(span); published || saveNow || span.Len() == 0 {
+		out, published := span.Output(), l.applySpan(span)
+		saveNow := len(due) > 0 && (l.Events() != saved || time.Since(savedAt) >= quietCheckpoint)
+		if published || saveNow || span.Len() == 0 {
 			err = out.CommitAsync(ctx)
 		} else {
 			err = out.Postpone()
@@ -83,6 +87,7 @@ func (l *Leaderboard) process(ctx context.Context, interval time.Duration) error
 		}
 		if saveNow {
 			<-due
+			saved, savedAt = l.Events(), time.Now()
 			save := l.snapshot()
 			saving.Go(func() error {
 				if err := save(ctx); err != nil && ctx.Err() == nil {

@@ -17,9 +17,10 @@ type oracle struct {
 	start  board.Summary // of the world, before the game
 	scores map[uint32]standing
 
-	seen   []uint64 // a bit for each ID of the game
-	own    uint64   // the bits that are set
-	others map[game.Event]bool
+	seen   []uint64           // a bit for each ID of the game
+	own    uint64             // the bits that are set
+	others uint64             // events that somebody else has sent
+	lastID rank.Paged[uint64] // by player; tells the repeats among those
 	dead   uint64
 }
 
@@ -34,11 +35,12 @@ func (o *oracle) add(e game.Event, seq uint64, sent players.Result) {
 	case i < sent.Events && o.seen[i/64]&(1<<(i%64)) == 0:
 		o.seen[i/64] |= 1 << (i % 64)
 		o.own++
-	case i >= sent.Events && !o.others[e]: // somebody has played along
-		o.others[e] = true
+	case i >= sent.Events && e.ID > *o.lastID.At(e.Player):
+		o.others++
 	default:
 		return
 	}
+	*o.lastID.At(e.Player) = e.ID
 	if e.Points > 0 {
 		score := o.scores[e.Player].Score + uint32(e.Points)
 		o.scores[e.Player] = standing{rank.Entry{Player: e.Player, Score: score}, int64(seq)}
@@ -76,7 +78,7 @@ func (t *trial) newOracle() (*oracle, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &oracle{start: world, scores: map[uint32]standing{}, others: map[game.Event]bool{}}
+	o := &oracle{start: world, scores: map[uint32]standing{}}
 	for e := range b.Ranking() {
 		o.scores[e.Player] = standing{e, int64(len(o.scores)) - game.MaxPlayers}
 	}
@@ -134,7 +136,7 @@ func (t *trial) read(o *oracle, sent players.Result, to client.Position) error {
 		}
 		if m.Topic == game.DeadTopic {
 			o.dead++
-		} else if e, err := game.ParseBytes(m.Payload); err == nil {
+		} else if e, err := game.ParseBytes(m.Payload); err == nil && e.Player < game.MaxPlayers {
 			o.add(e, m.Seq, sent)
 		}
 	}
@@ -166,9 +168,8 @@ func (t *trial) check(r *Result, o *oracle, sent players.Result) error {
 
 // compare fills in the counts, and whether the boards have the rankings of the oracle.
 func (r *Result) compare(o *oracle, sent players.Result, live []board.Summary) {
-	others := uint64(len(o.others))
-	stored := o.own + others
-	r.Events, r.Counted = sent.Events+others, live[0].Events-o.start.Events
+	stored := o.own + o.others
+	r.Events, r.Counted = sent.Events+o.others, live[0].Events-o.start.Events
 	r.Bad, r.DeadLetters = sent.Bad, o.dead
 	r.Lost = r.Events - min(stored, r.Counted) + r.Bad - min(r.Bad, r.DeadLetters)
 	r.Doubled = r.Counted - min(stored, r.Counted)

@@ -44,6 +44,7 @@ type Result struct {
 	OldestMS    []int64 `json:"event_to_viewer_max_ms_by_second"`
 	SlowestPerS float64 `json:"slowest_viewer_updates_per_s"`
 	// RecoveredS is the time from the leader's death until no viewer saw a late event any more.
+	// It is 0 if other parts were killed, too.
 	RecoveredS float64 `json:"recovered_s,omitempty"`
 
 	Cores map[string]float64 `json:"cores"` // used by each kind of process
@@ -117,7 +118,7 @@ func (t *trial) measureViewers(r *Result) error {
 	r.OldestMS, r.SlowestPerS = seen.Oldest, math.Round(100*seen.Slowest)/100
 	for second, age := range seen.Oldest {
 		if end := t.began.Add(time.Duration(second+1) * time.Second); age > lateMS &&
-			!t.leaderKilled.IsZero() && end.After(t.leaderKilled) {
+			!t.leaderKilled.IsZero() && !t.KillParts && end.After(t.leaderKilled) {
 			r.RecoveredS = end.Sub(t.leaderKilled).Round(100 * time.Millisecond).Seconds()
 		}
 	}

@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"slices"
+	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,10 +20,8 @@ import (
 	"github.com/cantus-bus/cantus/internal/pause"
 )
 
-const (
-	patience = 3 * time.Minute // for anything that should take seconds
-	downtime = time.Second     // of a part that is killed
-)
+// patience is how long anything may take that should take seconds.
+const patience = 3 * time.Minute
 
 // Options are the options of Run.
 type Options struct {
@@ -53,6 +53,7 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 	t := &trial{Options: o}
 	t.ctx, t.fail = context.WithCancelCause(context.WithoutCancel(ctx))
 	defer t.fail(nil)
+	go t.failOnSignal()
 	if t.dir, err = os.MkdirTemp("", "treasurehunt-"); err != nil {
 		return r, err
 	}
@@ -72,6 +73,22 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 		err = context.Cause(t.ctx)
 	}
 	return r, err
+}
+
+// failOnSignal ends the trial without its checks at a second Ctrl+C, or if the terminal is closed.
+func (t *trial) failOnSignal() {
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	for n := 1; ; n++ {
+		select {
+		case s := <-signals:
+			if n > 1 || s == syscall.SIGHUP {
+				t.fail(errors.New("stopped before the boards were checked"))
+			}
+		case <-t.ctx.Done():
+			return
+		}
+	}
 }
 
 func (t *trial) run(ctx context.Context) (r Result, err error) {
@@ -98,6 +115,10 @@ func (t *trial) run(ctx context.Context) (r Result, err error) {
 		return r, err
 	}
 	t.Say("%d events are acknowledged; comparing the boards with sorting", sent.Events)
+	if len(t.nodes) == 0 {
+		defer t.Say("the boards stay in the cluster, which keeps all messages for them: see " +
+			`"cantus processor list" and "cantus processor remove"`)
+	}
 	return r, t.check(&r, o, sent)
 }
 
@@ -170,6 +191,9 @@ func (t *trial) play(ctx context.Context) (sent players.Result, err error) {
 	}
 	t.Say("the game is on until %s: open http://%s/", until, t.gateways[0].addr)
 	t.Load.Worker = t.worker.addr
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(t.ctx, cancel)()
 	var killer errgroup.Group
 	killer.Go(func() error {
 		if err := t.killInTurn(ctx); err != nil {
@@ -178,7 +202,10 @@ func (t *trial) play(ctx context.Context) (sent players.Result, err error) {
 		return nil
 	})
 	defer killer.Wait()
-	return players.Run(t.ctx, ctx.Done(), t.Load)
+	if sent, err = players.Run(t.ctx, ctx.Done(), t.Load); err != nil {
+		t.fail(err)
+	}
+	return sent, err
 }
 
 // killInTurn kills the processes at their times, unless ctx ends before.
@@ -200,7 +227,7 @@ func (t *trial) killInTurn(ctx context.Context) error {
 		}
 		t.Say("killing %s", p.name)
 		p.kill()
-		pause.For(t.ctx, downtime)
+		pause.For(t.ctx, min(time.Second, t.Load.For/20))
 		if err := t.startAll(p); err != nil {
 			return err
 		}
