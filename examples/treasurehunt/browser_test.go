@@ -126,8 +126,9 @@ func TestBrowser(t *testing.T) {
 	}
 	// outage checks that the page gets what it has missed, once it is connected again.
 	outage := func(player, points int, want string) {
-		version, mend := b.evaluate("document.body.dataset.version"), network.cut()
+		mend := network.cut()
 		b.await(state, "lost")
+		version := b.evaluate("document.body.dataset.version") // no frame can change it now
 		find(player, points)
 		mend()
 		b.await(top, want)
