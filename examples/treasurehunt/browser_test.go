@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/cantus-bus/cantus/examples/internal/testnode"
+	"github.com/cantus-bus/cantus/internal/chromium"
 	"github.com/cantus-bus/cantus/internal/loopback"
 	"github.com/cantus-bus/cantus/internal/must"
 )
@@ -109,7 +110,7 @@ const (
 
 func TestBrowser(t *testing.T) {
 	t.Parallel()
-	b := openBrowser(t)
+	b := chromium.Open(t).NewTab(t)
 	_, server := testnode.Start(t)
 	boards := startPart(t, "board", "--servers", server)
 	network := newTunnel(t, startPart(t, "gateway", "--servers", server, "--board", boards))
@@ -127,35 +128,34 @@ func TestBrowser(t *testing.T) {
 	// outage checks that the page gets what it has missed, once it is connected again.
 	outage := func(player, points int, want string) {
 		mend := network.cut()
-		b.await(state, "lost")
-		version := b.evaluate("document.body.dataset.version") // no frame can change it now
+		b.Await(state, "lost")
+		version := b.Eval("document.body.dataset.version") // no frame can change it now
 		find(player, points)
 		mend()
-		b.await(top, want)
-		b.await(state, "live")
+		b.Await(top, want)
+		b.Await(state, "live")
 		if !network.hasPassed("&version=" + url.QueryEscape(version)) {
 			t.Error("the page has not said which version it has")
 		}
 	}
 
-	b.call("Emulation.setDeviceMetricsOverride",
-		`{"width":375,"height":800,"deviceScaleFactor":1,"mobile":false}`)
-	b.call("Page.navigate", fmt.Sprintf(`{"url":"http://%s/"}`, network.Addr()))
+	b.Resize(375, 800)
+	b.Go("http://" + network.Addr().String() + "/")
 	find(1, 10)
-	b.await(top, "1:10")
+	b.Await(top, "1:10")
 	find(5, 20)
 	find(6, 10)
-	b.await(top, "5:20,1:10,6:10")
+	b.Await(top, "5:20,1:10,6:10")
 	outage(6, 15, "6:25,5:20,1:10")
 
-	b.evaluate(`document.querySelector('#top li[data-player="1"]').click()`)
-	b.await(own, "3")
+	b.Eval(`document.querySelector('#top li[data-player="1"]').click()`)
+	b.Await(own, "3")
 	outage(1, 12, "6:25,1:22,5:20")
-	b.await(own, "2")
-	b.evaluate(`document.querySelector('[data-board=asia]').click()`)
-	b.await(top, "6:25,1:22")
-	b.await("document.documentElement.scrollWidth <= innerWidth", "true")
-	if len(b.console) > 0 {
-		t.Errorf("the console has %q", b.console)
+	b.Await(own, "2")
+	b.Eval(`document.querySelector('[data-board=asia]').click()`)
+	b.Await(top, "6:25,1:22")
+	b.Await("document.documentElement.scrollWidth <= innerWidth", "true")
+	if list := b.Complaints(); len(list) > 0 {
+		t.Errorf("the console has %q", list)
 	}
 }

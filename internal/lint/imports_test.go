@@ -35,6 +35,7 @@ var layers = map[string]int{
 	"cmd/cantus/daemon":             57, // puts a node together from its parts
 	"cmd/cantus/load":               55, // drives a cluster through the client
 	"transport/httpapi":             51,
+	"transport/console":             2, // the files of the web console
 	"client":                        50,
 	"client/internal/cursor":        49,
 	"client/internal/gather":        49,
@@ -57,8 +58,10 @@ var layers = map[string]int{
 	"cluster/publish":               34,
 	"cluster/snapshot":              34,
 	"cluster/stream/streamtest":     33,
+	"cluster/search":                33,
 	"cluster/stream":                32,
 	"cluster/checkpoints":           31,
+	"cluster/demand":                31,
 	"cluster/feed":                  31,
 	"fsm":                           30,
 	"fsm/groups":                    29,
@@ -73,6 +76,7 @@ var layers = map[string]int{
 	"cmd/cantus/target":             20, // asks nodes for the addresses of their cluster
 	"cluster/report":                19,
 	"tipstore/losertree":            19,
+	"subtree/plan/lab":              17,
 	"subtree/histfile":              16,
 	"subtree/plan":                  15,
 	"internal/wire/dialer":          12, // for client and cluster/publish
@@ -84,6 +88,7 @@ var layers = map[string]int{
 	"internal/wire":                 11,
 	"internal/record":               10,
 	"internal/topic":                10,
+	"internal/chromium":             1,
 	"internal/launch":               3,
 	"internal/config":               2,
 	"internal/task":                 2,
@@ -93,6 +98,7 @@ var layers = map[string]int{
 	"internal/background":           1,
 	"internal/branch":               1,
 	"internal/bubble":               1,
+	"internal/charts":               1,
 	"internal/control":              1,
 	"internal/dataset":              1,
 	"internal/golden":               1,
