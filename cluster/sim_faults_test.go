@@ -42,6 +42,7 @@ const (
 	simSeenTakenOver   = "commit of a processor fenced"
 	simSeenRepeat      = "commit of a processor repeated"
 	simSeenLoaded      = "checkpoint of a processor loaded"
+	simSeenRewound     = "job after a rewind"
 	simSeenParked      = "key of a group parked"
 	simSeenLate        = "action on a job late"
 )
@@ -297,7 +298,7 @@ func (s simCounts) missing() (list []string) {
 		simSeenSnapshot, simSeenRestore, simSeenCatchUp, simSeenWindow, simSeenPlan,
 		simSeenHistoryRead, simSeenCut, simSeenTail, simSeenLost, simSeenKept, simSeenFull,
 		simSeenFailed, simSeenPromoted, simSeenTakenOver, simSeenRepeat, simSeenLoaded,
-		simSeenParked, simSeenLate,
+		simSeenParked, simSeenLate, simSeenRewound,
 	}
 	for _, k := range simKinds() {
 		all = append(all, k.name)

@@ -32,6 +32,7 @@ func simGroups(seed uint64) []trace.Group {
 // simWorker is a client that joins the group again and again, each time as a new member.
 type simWorker struct {
 	simCommander
+	group   string
 	careful bool // it neither oversleeps, nor leaves, nor vanishes
 	lives   int
 	fetch   group.Fetch // the next one
@@ -49,7 +50,8 @@ func (c *simCluster) startGroups(ctx context.Context, seed uint64) (finish func(
 	var workers sync.WaitGroup
 	workers.Go(func() { c.newPublisher(34, seed).burst(ctx) })
 	for i := range 3 {
-		w := &simWorker{simCommander: simCommander{c.newPublisher(30+i, seed), i > 0}}
+		w := &simWorker{simCommander: simCommander{c.newPublisher(30+i, seed), i > 0},
+			group: simGroup.Name}
 		workers.Go(func() { w.work(ctx) })
 	}
 	return func() {
@@ -57,7 +59,7 @@ func (c *simCluster) startGroups(ctx context.Context, seed uint64) (finish func(
 		ctx, cancel := context.WithTimeout(context.Background(), simPatience)
 		defer cancel()
 		last := &simWorker{simCommander: simCommander{c.newPublisher(33, seed), true},
-			careful: true}
+			group: simGroup.Name, careful: true}
 		last.catchUp(ctx)
 	}
 }
@@ -128,7 +130,7 @@ func (w *simWorker) command(ctx context.Context, c group.Command,
 	if w.numbered && w.epoch == 0 {
 		w.open(ctx) // if this fails, execute refuses the command
 	}
-	c.Name = simGroup.Name
+	c.Name = w.group
 	return w.execute(ctx, &c, outputs)
 }
 
@@ -192,7 +194,7 @@ func (w *simWorker) ask(ctx context.Context) (group.Lease, error) {
 	defer proc.readers.Done()
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	l, err := proc.node.Fetch(ctx, simGroup.Name, w.fetch, simLease)
+	l, err := proc.node.Fetch(ctx, w.group, w.fetch, simLease)
 	select {
 	case <-proc.dead:
 		return group.Lease{}, nil

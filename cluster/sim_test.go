@@ -221,6 +221,7 @@ func (c *simCluster) run(seed uint64) {
 			rng: rand.New(rand.NewPCG(seed, uint64(300+i)))}
 		publishers.Go(func() { r.run(publishing) })
 	}
+	publishers.Go(func() { c.rewindGroup(publishing, seed) })
 	finishProcessors := c.startProcessors(publishing, seed)
 	finishGroups := c.startGroups(publishing, seed)
 	var readers []*simReader

@@ -23,6 +23,7 @@ var groupCodes = [...]Code{
 func (m *Machine) applyGroupBatch(b record.Batch, h *record.BatchHeader, r *Result) {
 	c, err := group.DecodeCommand(b.Command())
 	if err != nil || m.life.version < groupVersion ||
+		c.Op == group.Rewind && m.life.version < rewindVersion ||
 		h.Count > 0 && c.Op != group.Settle && c.Op != group.Bury {
 		r.Code = Invalid
 		return

@@ -13,7 +13,7 @@ import (
 
 var groupOps = map[string]group.Op{"configure": group.Configure, "ack": group.Settle,
 	"term": group.Settle, "leave": group.Leave, "redrive": group.Redrive, "remove": group.Remove,
-	"feed": group.Feed, "bury": group.Bury}
+	"feed": group.Feed, "bury": group.Bury, "rewind": group.Rewind}
 
 // parseGroupCommand encodes the parts of a word such as "g.ack(name,token=3,seqs=1+2)". A group
 // reads "in" with leases of 10 ms. "fetch=m" asks for two jobs for the member m.

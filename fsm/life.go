@@ -20,13 +20,15 @@ import (
 //	4  generations may be in place
 //	5  batches may have commands for processors; states hold the processors
 //	6  the same for groups
+//	7  groups can be rewound
 const (
 	FirstVersion   = 1
 	alignedVersion = 3
 	inPlaceVersion = 4
 	commandVersion = 5
 	groupVersion   = 6
-	NewestVersion  = 6 // the highest version that this program supports
+	rewindVersion  = 7
+	NewestVersion  = 7 // the highest version that this program supports
 )
 
 // life holds the cluster version and the origin of the stream.
@@ -78,6 +80,10 @@ func (m *Machine) AllowsCommands() bool { return m.ClusterVersion() >= commandVe
 
 // AllowsGroups reports whether the cluster version allows groups. It is safe for concurrent use.
 func (m *Machine) AllowsGroups() bool { return m.ClusterVersion() >= groupVersion }
+
+// AllowsGroupRewinds reports whether the cluster version allows a group to be rewound. It is safe
+// for concurrent use.
+func (m *Machine) AllowsGroupRewinds() bool { return m.ClusterVersion() >= rewindVersion }
 
 // Branches returns the branches of a stream that was restored from a backup. It returns nil for
 // other streams, whose first branch is the cluster's own. The slice is shared and must not be

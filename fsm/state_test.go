@@ -207,8 +207,8 @@ func exampleMachine(tb testing.TB) *machineTest {
 func exampleState(tb testing.TB) *State { return exampleMachine(tb).m.Capture() }
 
 // exampleStates returns a state of version 1, a state of version 2 of a stream that was restored
-// from a backup, one of version 5 that also has a processor, and one of the newest version that
-// also has a group.
+// from a backup, one of version 5 that also has a processor, one of version 6 that also has a
+// group, and one of the newest version.
 func exampleStates(tb testing.TB) []*State {
 	m := exampleMachine(tb)
 	if err := m.m.Fork(5, 7, 1011); err != nil {
@@ -221,13 +221,15 @@ func exampleStates(tb testing.TB) []*State {
 		batchSpec{command: parseCommand(tb, "commit(a,from=4,to=6)"), topics: []string{"b"}},
 		batchSpec{command: parseCommand(tb, "save(a,to=6,state=six)")})
 	withProcessor := m.m.Capture()
-	m.command(record.KindVersion, 1014, VersionBody(NewestVersion))
+	m.command(record.KindVersion, 1014, VersionBody(groupVersion))
 	m.publish(1015, neverFresh,
 		batchSpec{command: parseCommand(tb, "g.configure(g)")},
 		batchSpec{command: parseCommand(tb, "g.feed(g,version=1,to=7,jobs=5+6+7,fetch=m)")},
 		batchSpec{command: parseCommand(tb, "g.term(g,token=3,seqs=5)")},
 		batchSpec{command: parseCommand(tb, "g.bury(g,version=2,seqs=5)"), topics: []string{"b"}})
-	return []*State{exampleState(tb), forked, withProcessor, m.m.Capture()}
+	withGroup := m.m.Capture()
+	m.command(record.KindVersion, 1016, VersionBody(NewestVersion))
+	return []*State{exampleState(tb), forked, withProcessor, withGroup, m.m.Capture()}
 }
 
 func restoreBytes(data []byte) (*Machine, error) {
@@ -312,7 +314,7 @@ func assemble(list [][]byte) []byte {
 
 // TestRestoreChecksTheDigest combines valid sections of different states.
 func TestRestoreChecksTheDigest(t *testing.T) {
-	a := sections(t, stateBytes(t, exampleStates(t)[3]))
+	a := sections(t, stateBytes(t, exampleStates(t)[4]))
 	other := newMachineTest(t, 100, 4)
 	other.command(record.KindVersion, 1, VersionBody(NewestVersion))
 	other.publish(1, neverFresh, batchSpec{topics: []string{"x/y"}})
@@ -328,7 +330,7 @@ func TestRestoreChecksTheDigest(t *testing.T) {
 
 // FuzzRestore replaces one section, with valid checksums, or the whole state by any bytes.
 func FuzzRestore(f *testing.F) {
-	good := stateBytes(f, exampleStates(f)[3])
+	good := stateBytes(f, exampleStates(f)[4])
 	parts := sections(f, good)
 	f.Add(uint8(0), good)
 	for i, p := range parts {

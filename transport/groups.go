@@ -33,14 +33,17 @@ func ExecuteGroup(ctx context.Context, b Broker, c *group.Command) (detail uint6
 	if err := c.Validate(); err != nil {
 		return 0, wireErrorOr(err, wire.CodeInvalid)
 	}
-	if e := checkGroups(b); e != nil {
+	if e := CheckGroupOp(b, c.Op); e != nil {
 		return 0, e
 	}
 	return execute(ctx, b, c.Append(nil))
 }
 
-// checkGroups returns an error if a node of the cluster may be too old for groups.
-func checkGroups(b Broker) *wire.Error {
+// CheckGroupOp returns an error if a node of the cluster may be too old for a command of a group.
+func CheckGroupOp(b Broker, op group.Op) *wire.Error {
+	if op == group.Rewind {
+		return checkFeature(b, "rewinds of groups", (*fsm.Machine).AllowsGroupRewinds)
+	}
 	return checkFeature(b, "groups", (*fsm.Machine).AllowsGroups)
 }
 

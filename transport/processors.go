@@ -154,7 +154,7 @@ func (c *conn) checkCommand(batch record.Batch) (refusal *wire.Error, fatal erro
 		return nil, protocolError("PUBLISH: only nodes send command %d", op)
 	}
 	if group.IsCommand(command) {
-		return checkGroups(c.broker), nil
+		return CheckGroupOp(c.broker, group.Op(command[0])), nil
 	}
 	if !c.peer && processor.Op(command[0]) == processor.Save {
 		if save, _ := processor.DecodeCommand(command); save.IsFile() {

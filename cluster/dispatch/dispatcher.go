@@ -72,7 +72,8 @@ func (d *Dispatcher) Run(ctx context.Context) {
 }
 
 // loopOf returns the loop of a group. It starts the loop of a new group, and stops that of one that
-// was removed. It returns nil if there is no such group, or if Run does not run.
+// was removed. A group that was rewound gets a new loop, so nothing that the old one has read is
+// used. loopOf returns nil if there is no such group, or if Run does not run.
 func (d *Dispatcher) loopOf(name string) *loop {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -95,24 +96,23 @@ func (d *Dispatcher) loopOf(name string) *loop {
 // *stream.Refusal, or that no job of the lease can be read; the caller may then try again.
 func (d *Dispatcher) Fetch(ctx context.Context, name string, f group.Fetch,
 	wait time.Duration) (group.Lease, error) {
-	l := d.loopOf(name)
-	if l == nil {
-		return group.Lease{}, d.notServed(name)
+	until := time.Now().Add(wait)
+	for l := d.loopOf(name); l != nil && l.ctx.Err() == nil; l = d.loopOf(name) {
+		w := &waiter{Fetch: f, ctx: ctx, until: until, done: make(chan struct{})}
+		select {
+		case l.arrivals <- w:
+		case <-l.ctx.Done():
+		case <-ctx.Done():
+		}
+		select {
+		case <-w.done:
+			return l.lease(w)
+		case <-l.ctx.Done(): // after a rewind, the fetch goes on in the next loop
+		case <-ctx.Done():
+			return group.Lease{}, ctx.Err()
+		}
 	}
-	w := &waiter{Fetch: f, ctx: ctx, until: time.Now().Add(wait), done: make(chan struct{})}
-	select {
-	case l.arrivals <- w:
-	case <-l.ctx.Done():
-	case <-ctx.Done():
-	}
-	select {
-	case <-w.done:
-		return l.lease(w)
-	case <-l.ctx.Done():
-		return group.Lease{}, d.notServed(name)
-	case <-ctx.Done():
-		return group.Lease{}, ctx.Err()
-	}
+	return group.Lease{}, d.notServed(name)
 }
 
 // notServed returns the error for a group that has no loop.

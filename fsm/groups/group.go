@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"math"
 	"sync"
 	"time"
@@ -79,6 +80,8 @@ type letter struct {
 	seq       uint64
 	key, size uint32
 }
+
+func (l letter) compare(other letter) int { return cmp.Compare(l.seq, other.seq) }
 
 // Group is the state of one group. Its exported methods are safe for concurrent use. They take time
 // in proportion to what they return, so they do not hold up the log.

@@ -229,6 +229,25 @@ func (r *trial) bury(t *rapid.T) {
 	}
 }
 
+// rewind makes new jobs of the messages after a seq, and ends all others.
+func (r *trial) rewind(t *rapid.T) {
+	to := rapid.Uint64Range(0, uint64(len(r.stream))).Draw(t, "to")
+	old := r.group()
+	before := old.Summary()
+	if v, n := r.apply(t, group.Command{Op: group.Rewind, To: to}, 0); v != Done ||
+		n != uint64(before.Jobs) {
+		t.Fatalf("rewind: verdict %d with %d of %d jobs", v, n, before.Jobs)
+	}
+	for i, j := range r.stream {
+		r.jobs[i] = &modelJob{Job: j, ended: j.Seq <= to}
+	}
+	// A dispatcher may read the version only now, for jobs that it has found before.
+	stale := group.Command{Op: group.Feed, Version: old.Summary().Version, To: to}
+	if v, _ := r.apply(t, stale, 0); v != Mismatch {
+		t.Fatalf("a feed from before the rewind: verdict %d", v)
+	}
+}
+
 func (r *trial) restart(t *rapid.T) {
 	saved := r.table.Append(nil)
 	r.table = new(Table)
@@ -264,7 +283,7 @@ func TestAgainstOracle(t *testing.T) {
 		r.apply(t, group.Command{Op: group.Configure, Config: r.config}, 0)
 		t.Repeat(map[string]func(*rapid.T){
 			"publish": r.publish, "fetch": r.fetch, "settle": r.settle, "drain": r.drain,
-			"bury": r.bury, "restart": r.restart, "": r.check,
+			"bury": r.bury, "rewind": r.rewind, "restart": r.restart, "": r.check,
 			"wait": func(t *rapid.T) {
 				r.now += int64(time.Millisecond) * rapid.Int64Range(1, 120).Draw(t, "ms")
 			},

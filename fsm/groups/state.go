@@ -91,8 +91,7 @@ func readGroup(d *fields.Decoder) *Group {
 	g.letters = fields.List(d, func(d *fields.Decoder) letter {
 		return letter{d.U64(), d.U32(), d.U32()}
 	})
-	bySeq := func(a, b letter) int { return cmp.Compare(a.seq, b.seq) }
-	if d.Err == nil && !slices.IsSortedFunc(g.letters, bySeq) {
+	if d.Err == nil && !slices.IsSortedFunc(g.letters, letter.compare) {
 		d.Err = fmt.Errorf("the dead letters of group %.140q are out of order", g.name)
 	}
 	if d.Err == nil {

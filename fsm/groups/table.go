@@ -20,7 +20,7 @@ const MaxGroups = 4096
 type Verdict uint8
 
 const (
-	Done Verdict = iota // for Redrive, Detail is the number of new jobs
+	Done Verdict = iota // Detail is the number of jobs that Redrive added or Rewind dropped
 	// Late means that some leases were over. Detail has a bit for each of these items. The others
 	// were done, unless the batch has records.
 	Late
@@ -60,7 +60,8 @@ func (t *Table) next() uint64 {
 	return t.counter
 }
 
-// Get returns the group with a name, or nil. It is safe for concurrent use.
+// Get returns the group with a name, or nil. After a rewind it returns another Group, and the old
+// one no longer changes. Get is safe for concurrent use.
 func (t *Table) Get(name string) *Group {
 	if g, ok := t.byName.Load(name); ok {
 		return g.(*Group)
@@ -133,6 +134,8 @@ func (t *Table) Apply(c *group.Command, s *Stream) (v Verdict, detail uint64) {
 		return g.feed(c, s, t.next), 0
 	case group.Bury:
 		return g.bury(c, s), 0
+	case group.Rewind:
+		return t.rewind(g, c.To, s)
 	}
 	return Done, 0
 }

@@ -169,6 +169,25 @@ func TestLimitsOfRedrive(t *testing.T) {
 	f.wantLease("m", 1004)
 }
 
+func TestRewindKeepsLettersAndMembers(t *testing.T) {
+	f := newFixture(t)
+	f.add(3, group.Job{Key: 7})
+	for seq := range uint64(3) {
+		f.giveUp(seq + 1) // the dead letters are 1001 to 1003
+	}
+	f.do(group.Command{Op: group.Redrive, Seqs: []uint64{1001, 1002}})
+	token, _ := f.wantLease("m", 1001)
+	f.settle(group.Ack, token, 1001)
+	f.do(group.Command{Op: group.Leave, Member: "gone"})
+	f.do(group.Command{Op: group.Rewind, To: 500})
+	if _, got := f.group().Letters(1, 10); !slices.Equal(got, []uint64{1002, 1003}) {
+		t.Errorf("the dead letters are %v", got)
+	}
+	f.do(group.Command{Op: group.Redrive})
+	f.wantLease("gone")
+	f.wantLease("m", 1002) // 1003 has the same key
+}
+
 func TestBytesOfLease(t *testing.T) {
 	f := newFixture(t)
 	f.add(2, group.Job{Size: group.MaxLeaseBytes / 2})
@@ -270,6 +289,7 @@ func FuzzTable(f *testing.F) {
 			Fetches: []group.Fetch{{Member: "n", Number: 1, Count: 3}}},
 		{Op: group.Leave, Member: "n"},
 		{Op: group.Configure, Config: testConfig()},
+		{Op: group.Rewind, To: 1},
 		{Op: group.Remove},
 	} {
 		c.Name = "g"
@@ -284,7 +304,7 @@ func FuzzTable(f *testing.F) {
 		}
 		s := Stream{First: 1, Last: 2000, Prepare: func() bool { return true }}
 		for _, g := range table.All() {
-			if n := len(g.letters); n > 0 && g.letters[n-1].seq > s.Last {
+			if l := g.lettersWithRedriven(); len(l) > 0 && l[len(l)-1].seq > s.Last {
 				return // the state is not one of this stream
 			}
 		}

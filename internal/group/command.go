@@ -22,6 +22,8 @@ const (
 
 	Feed // adds jobs from the stream, and leases jobs to members
 	Bury // ends dead jobs; its batch has a dead letter for each
+
+	Rewind // drops the unfinished jobs, and sets from where the group reads
 )
 
 // IsCommand reports whether an encoded command, which must not be empty, is one for groups.
@@ -41,7 +43,9 @@ type Command struct {
 
 	// Version, for Feed and Bury, is the group's version that the dispatcher has seen.
 	Version uint64
-	To      uint64   // Feed: Jobs has all matches up to this seq, except those of parked keys
+	// To, for Feed, is the seq up to which Jobs has all matches, except those of parked keys. For
+	// Rewind, it is the seq after which the group continues.
+	To      uint64
 	Jobs    []Job    // Feed
 	Refills []Refill // Feed
 	Fetches []Fetch  // Feed
@@ -103,6 +107,7 @@ type Fetch struct {
 //	Feed        u64 version   u64 to   list of jobs   list of {u32 key   u64 to   list of jobs}
 //	            list of {string member   u64 number   u32 count}
 //	Bury        u64 version   list of u64 seq
+//	Rewind      u64 to
 //	a job       u64 seq   u32 key   u32 size   i64 due   i64 expires
 func (c *Command) Append(b []byte) []byte {
 	b = fields.AppendString(append(b, byte(c.Op)), c.Name)
@@ -122,6 +127,8 @@ func (c *Command) Append(b []byte) []byte {
 	case Bury:
 		b = fields.AppendU32(fields.AppendU64(b, c.Version), len(c.Seqs))
 		return fields.AppendU64(b, c.Seqs...)
+	case Rewind:
+		return fields.AppendU64(b, c.To)
 	}
 	return b
 }
@@ -187,6 +194,8 @@ func DecodeCommand(b []byte) (Command, error) {
 		c.Refills, c.Fetches = fields.List(d, readRefill), fields.List(d, ReadFetch)
 	case Bury:
 		c.Version, c.Seqs = d.U64(), fields.List(d, (*fields.Decoder).U64)
+	case Rewind:
+		c.To = d.U64()
 	default:
 		return Command{}, fmt.Errorf("unknown command %d", c.Op)
 	}

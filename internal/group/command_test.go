@@ -36,6 +36,7 @@ var samples = map[Op]struct {
 			" 01000000 01006d 0a00000000000000 0b000000"},
 	Bury: {Command{Version: 1, Seqs: []uint64{2}},
 		"16 010067 0100000000000000 01000000 0200000000000000"},
+	Rewind: {Command{To: 1}, "17 010067 0100000000000000"},
 }
 
 // sample returns a sample that the caller may change.
@@ -103,7 +104,7 @@ func TestCommandRules(t *testing.T) {
 		rule   string
 		change func(*Command)
 	}{
-		{Remove, "unknown command 23", func(c *Command) { c.Op = Bury + 1 }},
+		{Remove, "unknown command 24", func(c *Command) { c.Op = Rewind + 1 }},
 		{Remove, "not a name for a group", func(c *Command) { c.Name = "a/b" }},
 		{Leave, "not a name for a member", func(c *Command) { c.Member = "" }},
 		{Configure, "not sorted", func(c *Command) { c.Config.Filters = []string{"b", "a"} }},
