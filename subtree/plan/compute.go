@@ -15,6 +15,9 @@ const (
 	// have to merge that many.
 	DefaultMaxStores = 256
 
+	// MaxReads is the greatest result of Options.Reads that counts.
+	MaxReads = 1 << 16
+
 	// A previous plan is kept while it costs at most 1/keepSlack more than a new one.
 	keepSlack = 4
 	// Its stores must also have 1/keepSmall of Options.MinStoreBytes on average.
@@ -31,7 +34,7 @@ const (
 	maxPiecesPerStore = 64
 )
 
-// Options limits the number of stores.
+// Options limits the number of stores, and says how often topics are read.
 type Options struct {
 	// Budget is the number of stores that each partition adds to the budget. A partition with fewer
 	// topics adds one for each topic. 0 means DefaultBudget.
@@ -44,6 +47,10 @@ type Options struct {
 	MaxStores int
 	// MinStoreBytes is the volume up to which topics are not split further.
 	MinStoreBytes uint64
+	// Reads returns how often a topic is read, relative to the others. It is called once for each
+	// topic. Results count as at least 1 and at most MaxReads. nil means that all are read equally
+	// often.
+	Reads func(topic.ID) uint32
 }
 
 // Result is the result of Compute.
@@ -64,13 +71,13 @@ type Result struct {
 // while Compute runs; it sees the volume of each topic at some moment. It takes well under a second
 // for a million topics and about 60 bytes for each node.
 func Compute(t *topic.Table, previous []*Plan, o Options) (*Result, error) {
-	return compute(newForest(t), previous, o)
+	return compute(newForest(t, o.Reads), previous, o)
 }
 
 // ComputeFor is Compute for other volumes than those of the table: bytes has them by topic id. It
 // leaves out the topics without bytes, and the partitions that have no others.
 func ComputeFor(t *topic.Table, bytes []uint64, previous []*Plan, o Options) (*Result, error) {
-	return compute(forestOf(t, len(bytes), func(id topic.ID) (uint64, bool) {
+	return compute(forestOf(t, len(bytes), o.Reads, func(id topic.ID) (uint64, bool) {
 		return bytes[id], bytes[id] > 0
 	}), previous, o)
 }
@@ -157,9 +164,9 @@ func (c *computation) setLimits() {
 	c.budgets = make([]int, len(c.f.roots))
 	highest := uint64(0)
 	for p, root := range c.f.roots {
-		c.budgets[p] = max(1, min(c.o.Budget, int(c.f.topics[root])))
+		c.budgets[p] = min(c.o.Budget, c.f.topicsOf(root))
 		c.total += c.budgets[p]
-		highest = max(highest, cost(c.f.topics[root], c.f.weight[root]))
+		highest = max(highest, cost(c.f.reads[root], c.f.weight[root]))
 	}
 	c.pieceLimit = search(gridStep(highest), c.total*piecesPerStore, func(l uint64) int {
 		return c.countAll(l, maxPieces, nil)
@@ -180,7 +187,7 @@ func (c *computation) setLimits() {
 func (c *computation) countAll(l uint64, maxCount int, counts []int) (total int) {
 	for p, root := range c.f.roots {
 		n := 1
-		if !c.limit(l).fits(c.f.topics[root], c.f.weight[root]) {
+		if !c.limit(l).fits(c.f.reads[root], c.f.weight[root]) {
 			n = min(c.greedy.run(root, c.limit(l), false), maxCount)
 		}
 		if counts != nil {
@@ -214,7 +221,7 @@ func (c *computation) newStores(p int) [][]piece {
 	root, l := c.f.roots[p], c.pieceLimit
 	maxCount := min(maxPieces, maxPiecesPerStore*c.budgets[p])
 	if c.greedy.run(root, c.limit(l), true) > maxCount {
-		highest := gridStep(cost(c.f.topics[root], c.f.weight[root]))
+		highest := gridStep(cost(c.f.reads[root], c.f.weight[root]))
 		l = search(highest, maxCount, func(l uint64) int {
 			return c.greedy.run(root, c.limit(l), false)
 		})
@@ -243,7 +250,7 @@ func (c *computation) worthKeeping(d *draft) bool {
 	}
 	oldCost := c.storePrice * uint64(d.old.Len())
 	for _, s := range c.f.volumes(c.f.roots[d.part], d.old) {
-		oldCost += cost(s.topics, s.weight)
+		oldCost += cost(s.reads, s.weight)
 	}
 	return oldCost <= newCost+newCost/keepSlack
 }

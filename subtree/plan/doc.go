@@ -1,5 +1,5 @@
 // Package plan decides which topics share a subtree store. It does no I/O: it computes plans from
-// topic volumes and a budget of stores.
+// topic volumes and a budget of stores, and optionally from how often each topic is read.
 //
 // A plan belongs to one partition: all topics with the same first two segments. It is a list of
 // rules over the topic tree, and the rule with the longest path wins, so topics that do not exist

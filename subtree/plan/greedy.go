@@ -11,9 +11,16 @@ import (
 // topics.
 const maxListed = 8
 
+// An item is not spread if it has more than hotFactor times the mean reads of the items, and more
+// than 1/hotShare of the reads of a part. hotFactor is at most maxListed.
+const (
+	hotFactor = 4
+	hotShare  = 4
+)
+
 // limit says which topics may be together in a piece.
 type limit struct {
-	cost   uint64 // greatest cost (topics * weight) of a piece
+	cost   uint64 // greatest cost (reads * weight) of a piece
 	weight uint64 // a piece up to this weight fits whatever it costs; less is not worth a store
 }
 
@@ -42,14 +49,14 @@ type ref struct {
 // makes stores of them.
 type piece struct {
 	weight uint64
-	topics uint32
+	reads  uint32
 	refs   []ref
 }
 
 // item is what a node has to put into pieces: its own topic, or what is left of a child's subtree.
 type item struct {
 	weight uint64
-	topics uint32
+	reads  uint32
 	ref    ref
 }
 
@@ -57,7 +64,7 @@ type item struct {
 // up.
 //
 // A subtree that fits stays whole. Otherwise the node's own topic and the leftovers of its children
-// are sorted by weight per topic and put into pieces in that order. So heavy topics are separated
+// are sorted by weight per read and put into pieces in that order. So heavy topics are separated
 // from light ones, as in the best clustering without a tree. All pieces but the last are closed.
 // The last and lightest one is the node's leftover and goes up, where it may join its siblings.
 // What is left at the root is the partition's default piece.
@@ -93,7 +100,7 @@ func (g *greedy) close(n uint32, weight uint64, r ref) {
 // split closes pieces below v until the rest fits, and returns the rest. The rest exceeds the limit
 // only if it cannot be cut. It is empty if a spread took everything.
 func (g *greedy) split(v uint32) (n uint32, weight uint64) {
-	n, weight = g.f.topics[v], g.f.weight[v]
+	n, weight = g.f.reads[v], g.f.weight[v]
 	if g.limit.fits(n, weight) || n == 1 {
 		return n, weight
 	}
@@ -104,16 +111,16 @@ func (g *greedy) split(v uint32) (n uint32, weight uint64) {
 	return n, weight
 }
 
-// collectItems pushes the items of v, sorted by weight per topic.
+// collectItems pushes the items of v, sorted by weight per read.
 func (g *greedy) collectItems(v uint32) {
 	base, leftoverBase := len(g.items), len(g.leftovers)
-	ownN, ownWeight := g.f.topics[v], g.f.weight[v]
+	ownN, ownWeight := g.f.reads[v], g.f.weight[v]
 	for _, k := range g.f.children(v) {
-		ownN, ownWeight = ownN-k.topics, ownWeight-k.weight
+		ownN, ownWeight = ownN-k.reads, ownWeight-k.weight
 		r := ref{node: k.node, kind: refTree}
-		if g.limit.fits(k.topics, k.weight) || k.topics <= 1 {
-			if k.topics > 0 {
-				g.items = append(g.items, item{k.weight, k.topics, r})
+		if g.limit.fits(k.reads, k.weight) || k.reads <= 1 {
+			if k.reads > 0 {
+				g.items = append(g.items, item{k.weight, k.reads, r})
 			}
 			continue
 		}
@@ -145,7 +152,7 @@ func (g *greedy) merge(base, leftoverBase int) {
 }
 
 func compareItems(a, b item) int {
-	return cmp.Or(compareDensity(a.weight, a.topics, b.weight, b.topics),
+	return cmp.Or(compareDensity(a.weight, a.reads, b.weight, b.reads),
 		cmp.Compare(a.ref.node, b.ref.node))
 }
 
@@ -153,14 +160,14 @@ func compareItems(a, b item) int {
 func (g *greedy) fill(v uint32, items []item) (n uint32, weight uint64) {
 	start := 0
 	for i, it := range items {
-		if i > start && !g.limit.fits(n+it.topics, weight+it.weight) {
+		if i > start && !g.limit.fits(n+it.reads, weight+it.weight) {
 			if i-start > maxListed {
 				return g.spread(v, items[start:])
 			}
 			g.closeItems(n, weight, items[start:i])
 			start, n, weight = i, 0, 0
 		}
-		n, weight = n+it.topics, weight+it.weight
+		n, weight = n+it.reads, weight+it.weight
 	}
 	return n, weight
 }
@@ -181,9 +188,13 @@ func (g *greedy) closeItems(n uint32, weight uint64, items []item) {
 // two parts, it returns the items as the rest.
 func (g *greedy) spread(v uint32, items []item) (n uint32, weight uint64) {
 	for _, it := range items {
-		n, weight = n+it.topics, weight+it.weight
+		n, weight = n+it.reads, weight+it.weight
 	}
 	parts := g.parts(n, weight, len(items))
+	if g.f.weighed {
+		n, weight, items = g.closeHot(n, weight, items, parts)
+		parts = g.parts(n, weight, len(items))
+	}
 	if parts < 2 {
 		return n, weight
 	}
@@ -201,9 +212,27 @@ func (g *greedy) spread(v uint32, items []item) (n uint32, weight uint64) {
 			i = jumpHash(g.f.hash(it.ref.node, pathLen), parts)
 		}
 		p := &g.pieces[at+i]
-		p.topics, p.weight = p.topics+it.topics, p.weight+it.weight
+		p.reads, p.weight = p.reads+it.reads, p.weight+it.weight
 	}
 	return 0, 0
+}
+
+// closeHot makes a piece of each item that is read far more often than the others, and has a large
+// share of the reads of a part. A hash would put it among them. closeHot returns the other items
+// with their sums, and overwrites its argument.
+func (g *greedy) closeHot(n uint32, weight uint64, items []item,
+	parts int) (uint32, uint64, []item) {
+	most := n / uint32(min(max(parts, 1)*hotShare, len(items)/hotFactor))
+	rest := items[:0]
+	for _, it := range items {
+		if it.reads > most {
+			g.close(it.reads, it.weight, it.ref)
+			n, weight = n-it.reads, weight-it.weight
+		} else {
+			rest = append(rest, it)
+		}
+	}
+	return n, weight, rest
 }
 
 // parts returns how many parts bring each part below the limit. Each of m parts costs 1/m² of the

@@ -7,13 +7,13 @@ import (
 
 // volume is the content of one store of a plan.
 type volume struct {
-	topics uint32
+	reads  uint32
 	weight uint64
 }
 
 // eachTopic calls visit for every topic at or below v, with the topic's own weight.
 func (f *forest) eachTopic(v uint32, visit func(v uint32, weight uint64)) {
-	if own := f.own(v); own.topics > 0 {
+	if own := f.own(v); own.reads > 0 {
 		visit(v, own.weight)
 	}
 	for _, k := range f.childNodes[f.first[v]:f.first[v+1]] {
@@ -27,11 +27,11 @@ func (f *forest) volumes(root uint32, p *Plan) []volume {
 	list := make([]volume, p.Len())
 	for _, r := range p.rules {
 		id, ok := f.names.Lookup(r.Path)
-		if !ok || int(id) >= len(f.topics) {
+		if !ok || int(id) >= len(f.reads) {
 			continue
 		}
 		v := uint32(id)
-		all := volume{f.topics[v], f.weight[v]}
+		all := volume{f.reads[v], f.weight[v]}
 		own := f.own(v)
 		switch {
 		case r.Kind == Exact:
@@ -48,7 +48,7 @@ func (f *forest) volumes(root uint32, p *Plan) []volume {
 		list[r.Stores[0]].add(own)
 		for _, k := range f.childNodes[f.first[v]:f.first[v+1]] {
 			part := jumpHash(f.hash(k.node, len(r.Path)), len(r.Stores))
-			list[r.Stores[part]].add(volume{k.topics, k.weight})
+			list[r.Stores[part]].add(volume{k.reads, k.weight})
 		}
 	}
 	return list
@@ -56,17 +56,17 @@ func (f *forest) volumes(root uint32, p *Plan) []volume {
 
 // own returns the volume of v's own topic.
 func (f *forest) own(v uint32) volume {
-	own := volume{f.topics[v], f.weight[v]}
+	own := volume{f.reads[v], f.weight[v]}
 	for _, k := range f.childNodes[f.first[v]:f.first[v+1]] {
-		own.sub(volume{k.topics, k.weight})
+		own.sub(volume{k.reads, k.weight})
 	}
 	return own
 }
 
-func (s *volume) add(v volume) { s.topics, s.weight = s.topics+v.topics, s.weight+v.weight }
+func (s *volume) add(v volume) { s.reads, s.weight = s.reads+v.reads, s.weight+v.weight }
 
 // sub may wrap around if the matching add comes later; the final sum is right.
-func (s *volume) sub(v volume) { s.topics, s.weight = s.topics-v.topics, s.weight-v.weight }
+func (s *volume) sub(v volume) { s.reads, s.weight = s.reads-v.reads, s.weight-v.weight }
 
 // inheritIDs returns ids for the stores of a new plan, so that most bytes stay in a store with the
 // same id. It matches the pairs of stores that share most bytes first. New stores without a match

@@ -42,6 +42,7 @@ func drawOptions(t *rapid.T) Options {
 		Even:          rapid.Bool().Draw(t, "even"),
 		MaxStores:     rapid.IntRange(1, 40).Draw(t, "max"),
 		MinStoreBytes: rapid.SampledFrom([]uint64{0, 0, 100, 1 << 16}).Draw(t, "min"),
+		Reads:         drawReads(t),
 	}
 }
 
@@ -178,8 +179,14 @@ func TestComputeFor(t *testing.T) {
 			id, _ := all.Lookup(v.Topic)
 			volumes[id] += v.Bytes
 		}
-		previous := mustCompute(t, all, nil, o).Plans
-		want := mustCompute(t, mustTable(t, some), previous, o)
+		previous, own, ownOptions := mustCompute(t, all, nil, o).Plans, mustTable(t, some), o
+		if o.Reads != nil {
+			ownOptions.Reads = func(id topic.ID) uint32 {
+				id, _ = all.Lookup(own.Name(id))
+				return o.Reads(id)
+			}
+		}
+		want := mustCompute(t, own, previous, ownOptions)
 		got, err := ComputeFor(all, volumes, previous, o)
 		if err != nil || !bytes.Equal(encoded(got.Plans), encoded(want.Plans)) {
 			t.Fatalf("got %+v, %v, want %+v", got, err, want)
@@ -205,7 +212,8 @@ func TestVolumes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		volumes := drawVolumes(t)
 		plans := mustCompute(t, mustTable(t, volumes), nil, drawOptions(t)).Plans
-		f := newForest(mustTable(t, slices.Concat(volumes[:len(volumes)/2], drawVolumes(t))))
+		table := mustTable(t, slices.Concat(volumes[:len(volumes)/2], drawVolumes(t)))
+		f := newForest(table, drawReads(t))
 		for _, p := range plans {
 			root, ok := f.names.Lookup(p.Partition())
 			if !ok {
@@ -213,7 +221,7 @@ func TestVolumes(t *testing.T) {
 			}
 			want := make([]volume, p.Len())
 			f.eachTopic(uint32(root), func(v uint32, weight uint64) {
-				want[p.StoreOf(f.name(v))].add(volume{1, weight})
+				want[p.StoreOf(f.name(v))].add(volume{f.own(v).reads, weight})
 			})
 			if got := f.volumes(uint32(root), p); !slices.Equal(got, want) {
 				t.Fatalf("%s: volumes %v, want %v by the rules %v", p.Partition(), got, want,
@@ -227,7 +235,7 @@ func TestVolumes(t *testing.T) {
 // has put into it.
 func TestRulesMatchStores(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		f := newForest(mustTable(t, drawVolumes(t)))
+		f := newForest(mustTable(t, drawVolumes(t)), drawReads(t))
 		c := &computation{f: f, o: drawOptions(t), greedy: greedy{f: f}}
 		c.setLimits()
 		for p, root := range f.roots {
@@ -239,7 +247,7 @@ func TestRulesMatchStores(t *testing.T) {
 			got := f.volumes(root, plan)
 			for i, pieces := range draft.stores {
 				if n, weight := sum(pieces); got[i] != (volume{n, weight}) {
-					t.Fatalf("store %d holds %v, want %d topics of weight %d; rules %v", i, got[i],
+					t.Fatalf("store %d holds %v, want %d reads of weight %d; rules %v", i, got[i],
 						n, weight, plan.Rules())
 				}
 			}

@@ -14,7 +14,7 @@ import (
 
 // script is the state of one script. The commands are:
 //
-//	plan [budget=N] [even] [max=N] [min=BYTES] [keep]
+//	plan [budget=N] [even] [max=N] [min=BYTES] [keep] [reads=(TOPIC=N, ...)]
 //	    Computes plans for the volumes in the input and prints the stores. With keep, the plans of
 //	    the last command are the previous ones. Each line of the input is "topic bytes [times]".
 //	    With times, %d in the topic counts from 1.
@@ -66,6 +66,23 @@ func parseVolumes(t *testing.T, input string) (list []Volume) {
 	return list
 }
 
+func parseReads(t *testing.T, d *datadriven.TestData, table *topic.Table) readsFunc {
+	arg, ok := d.Arg("reads")
+	if !ok {
+		return nil
+	}
+	reads := map[string]uint32{}
+	for _, pair := range arg.Vals {
+		name, number, _ := strings.Cut(pair, "=")
+		n, err := strconv.ParseUint(number, 10, 32)
+		if err != nil {
+			t.Fatal(err)
+		}
+		reads[name] = uint32(n)
+	}
+	return func(id topic.ID) uint32 { return reads[table.Name(id)] }
+}
+
 func (s *script) plan(t *testing.T, d *datadriven.TestData) string {
 	table, err := TableOf(parseVolumes(t, d.Input))
 	if err != nil {
@@ -75,6 +92,7 @@ func (s *script) plan(t *testing.T, d *datadriven.TestData) string {
 	d.MaybeScanArgs(t, "budget", &o.Budget)
 	d.MaybeScanArgs(t, "max", &o.MaxStores)
 	d.MaybeScanArgs(t, "min", &o.MinStoreBytes)
+	o.Reads = parseReads(t, d, table)
 	previous := s.plans
 	if !d.HasArg("keep") {
 		previous = nil
