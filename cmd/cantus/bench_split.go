@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
@@ -40,12 +41,7 @@ day to day over the last 7 days, and between eighths of the stream's duration.`,
 			if err := checkSplit(&o, names, least); err != nil {
 				return usageError{err}
 			}
-			file, err := openRecording(args)
-			if err != nil {
-				return err
-			}
-			defer file.Close()
-			stream, err := dataset.ReadAll(file)
+			stream, err := a.readVolumes(cmd.Context(), recordings(args)[0])
 			if err != nil {
 				return err
 			}
@@ -70,6 +66,24 @@ day to day over the last 7 days, and between eighths of the stream's duration.`,
 	return cmd
 }
 
+// recordings returns the recordings in the files, or the built-in sample if there are none.
+func recordings(files []string) (list []dataset.Recording) {
+	if len(files) == 0 {
+		return []dataset.Recording{dataset.Sample()}
+	}
+	for _, path := range files {
+		list = append(list, dataset.File(path))
+	}
+	return list
+}
+
+// readVolumes reads a recording with a progress bar.
+func (a *app) readVolumes(ctx context.Context, r dataset.Recording) (*compare.Volumes, error) {
+	bar := a.Progress(-1, "reading "+r.Name)
+	defer bar.Finish()
+	return compare.Read(ctx, r, bar.Set)
+}
+
 // checkSplit parses the least size of a store into o, and validates o and the names.
 func checkSplit(o *compare.Options, names []string, least string) error {
 	size, err := units.ParseSize(least)
@@ -92,7 +106,7 @@ func (a *app) printSplit(rows []compare.Row) error {
 	cells := make([][]any, len(rows))
 	for i, r := range rows {
 		cells[i] = []any{
-			r.Algorithm, r.Stores, units.Size(int64(r.ReadCost)),
+			r.Algorithm, r.Stores, units.Size(int64(min(r.ReadCost, 1<<62))),
 			fmt.Sprintf("%.1f", r.Amplification), fmt.Sprintf("%.1f", r.AllReads),
 			units.Size(int64(r.MaxStoreBytes)), fmt.Sprintf("%.2f", r.FanInMean), r.FanInMax,
 			r.Rules, fmt.Sprintf("%.1f", r.PlanMS), percent(r.Churn), percent(r.ChurnEighths),

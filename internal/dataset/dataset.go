@@ -47,6 +47,11 @@ type Reader struct {
 
 // NewReader returns a Reader for r, which may be compressed with gzip. Errors mention name.
 func NewReader(name string, r io.Reader) (*Reader, error) {
+	return newReader(name, r, func(text io.Reader) io.Reader { return text })
+}
+
+// newReader is like NewReader. It reads the uncompressed text through filter.
+func newReader(name string, r io.Reader, filter func(io.Reader) io.Reader) (*Reader, error) {
 	buffered := bufio.NewReaderSize(r, 256<<10)
 	rd := &Reader{name: name}
 	var in io.Reader = buffered
@@ -57,7 +62,7 @@ func NewReader(name string, r io.Reader) (*Reader, error) {
 		}
 		in, rd.closers = z, append(rd.closers, z)
 	}
-	rd.scan = lines.NewScanner(in)
+	rd.scan = lines.NewScanner(filter(in))
 	return rd, rd.header()
 }
 
@@ -75,12 +80,14 @@ func Open(path string) (*Reader, error) {
 	return rd, nil
 }
 
+const sampleName = "built-in sample"
+
 //go:embed sample.tsv.gz
 var sample []byte
 
 // OpenSample returns a Reader for the built-in sample: 19,200 file changes of four public
 // repositories.
-func OpenSample() (*Reader, error) { return NewReader("built-in sample", bytes.NewReader(sample)) }
+func OpenSample() (*Reader, error) { return NewReader(sampleName, bytes.NewReader(sample)) }
 
 // Close closes the file.
 func (r *Reader) Close() error {

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"context"
 	"fmt"
 	"hash/fnv"
 	"slices"
@@ -39,7 +40,15 @@ type Options struct {
 	Budget        int
 	MaxStores     int
 	MinStoreBytes uint64
+	// Reads says how often a topic of Volumes.Table is read. Only the adaptive algorithms of Plan
+	// use it.
+	Reads func(topic.ID) uint32
+	// OptimumBytes limits the memory in which an optimum is searched. 0 means no limit.
+	OptimumBytes int
 }
+
+// HasBudget reports whether the result of an algorithm depends on Options.Budget.
+func HasBudget(name string) bool { return name != ThreeSegments && name != PerTopic }
 
 // Validate returns an error if an option is out of range.
 func (o Options) Validate() error {
@@ -55,7 +64,7 @@ func (o Options) Validate() error {
 // its previous result.
 type algorithm interface {
 	// plan computes a new plan. Its time is measured.
-	plan(t *topic.Table) error
+	plan(ctx context.Context, t *topic.Table) error
 	// group returns the grouping of the last plan.
 	group(t *topic.Table) *grouping
 }
@@ -63,7 +72,7 @@ type algorithm interface {
 // byKey is an algorithm that derives the store of a topic from its name alone.
 type byKey func(t *topic.Table, id topic.ID) uint64
 
-func (f byKey) plan(*topic.Table) error { return nil }
+func (f byKey) plan(context.Context, *topic.Table) error { return nil }
 
 func (f byKey) group(t *topic.Table) *grouping {
 	return newGrouping(t, func(id topic.ID) uint64 { return f(t, id) })
@@ -75,7 +84,7 @@ func newAlgorithm(name string, o Options) (algorithm, error) {
 	case Adaptive, AdaptiveEven:
 		return &planner{options: plan.Options{
 			Budget: o.Budget, MaxStores: o.MaxStores, MinStoreBytes: o.MinStoreBytes,
-			Even: name == AdaptiveEven,
+			Even: name == AdaptiveEven, Reads: o.Reads,
 		}}, nil
 	case ThreeSegments:
 		return byKey(threeSegments), nil
@@ -88,9 +97,11 @@ func newAlgorithm(name string, o Options) (algorithm, error) {
 	case PerTopic:
 		return byKey(func(_ *topic.Table, id topic.ID) uint64 { return uint64(id) }), nil
 	case Optimum:
-		return &optimum{budget: o.Budget, maxStores: o.Budget}, nil
+		return &optimum{budget: o.Budget, maxStores: o.Budget, maxBytes: o.OptimumBytes}, nil
 	case OptimumShared:
-		return &optimum{budget: o.Budget, maxStores: o.MaxStores, shared: true}, nil
+		return &optimum{
+			budget: o.Budget, maxStores: o.MaxStores, shared: true, maxBytes: o.OptimumBytes,
+		}, nil
 	}
 	return nil, fmt.Errorf("unknown algorithm %.40q; want one of %s", name,
 		strings.Join(Names(), ", "))
@@ -122,7 +133,7 @@ type planner struct {
 	plans   []*plan.Plan
 }
 
-func (p *planner) plan(t *topic.Table) error {
+func (p *planner) plan(_ context.Context, t *topic.Table) error {
 	r, err := plan.Compute(t, p.plans, p.options)
 	if err != nil {
 		return err

@@ -11,8 +11,8 @@ import (
 type Measures struct {
 	// Stores is the number of stores of all partitions.
 	Stores int `json:"stores"`
-	// ReadCost is how many bytes are read if every topic is read once.
-	ReadCost uint64 `json:"read_cost"`
+	// ReadCost is how many bytes are read if every topic is read once. It may exceed 64 bits.
+	ReadCost float64 `json:"read_cost"`
 	// Amplification is ReadCost divided by the bytes of all topics.
 	Amplification float64 `json:"amplification"`
 	// SubtreeReads is the amplification if every subtree is read once.
@@ -39,7 +39,7 @@ func measure(t *topic.Table, g *grouping) (m Measures) {
 	}
 	m.Stores = len(g.names)
 	for s, b := range bytes {
-		m.ReadCost += topics[s] * b
+		m.ReadCost += float64(topics[s]) * float64(b)
 		m.MaxStoreBytes = max(m.MaxStoreBytes, b)
 	}
 	subtrees, wanted := innerNodes(t, len(g.store))
@@ -59,9 +59,9 @@ func measure(t *topic.Table, g *grouping) (m Measures) {
 			inner++
 		}
 	}
-	m.Amplification = ratio(m.ReadCost, total)
+	m.Amplification = m.ReadCost / float64(max(1, total))
 	m.SubtreeReads = ratio(read, wanted)
-	m.AllReads = ratio(m.ReadCost+read, total+wanted)
+	m.AllReads = (m.ReadCost + float64(read)) / float64(max(1, total+wanted))
 	m.FanInMean = float64(len(touched)) / float64(max(1, inner))
 	return m
 }

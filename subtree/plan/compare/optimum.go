@@ -3,11 +3,17 @@ package compare
 import (
 	"cmp"
 	"container/heap"
+	"context"
+	"errors"
+	"math/bits"
 	"slices"
 
 	"github.com/cantus-bus/cantus/internal/topic"
 	"github.com/cantus-bus/cantus/subtree/plan/runs"
 )
+
+// ErrTooLarge means that the search for an optimum needs more than Options.OptimumBytes.
+var ErrTooLarge = errors.New("the search for the optimum needs too much memory")
 
 // optimum finds the least read cost of any plan. A plan may name single topics, so any grouping of
 // a partition's topics is a plan. The best grouping is the best cut of the topics, sorted by
@@ -19,6 +25,8 @@ type optimum struct {
 	budget     int  // stores that each partition adds to the budget
 	maxStores  int  // most stores of one partition
 	shared     bool // the budget is shared by all partitions
+	maxBytes   int  // of all solvers; 0 means no limit
+	usedBytes  int
 	partitions []*partition
 	previous   *grouping // the next grouping keeps the names of its stores
 }
@@ -30,25 +38,32 @@ type partition struct {
 	stores int // Invariant: 1 <= stores <= solver.Len()
 }
 
-// setStores sets the number of stores.
-func (p *partition) setStores(n int) {
-	for p.solver.Len() < n {
+// solve solves a partition for up to n stores.
+func (o *optimum) solve(ctx context.Context, p *partition, n int) error {
+	const cellBytes = 4 // see runs.New
+	if missing := n - p.solver.Len(); missing > 0 {
+		o.usedBytes += missing * len(p.topics) * cellBytes
+	}
+	if o.maxBytes > 0 && o.usedBytes > o.maxBytes {
+		return ErrTooLarge
+	}
+	for p.solver.Len() < n && ctx.Err() == nil {
 		p.solver.Grow()
 	}
-	p.stores = n
+	return ctx.Err()
 }
 
-// saving returns how much cost one more store would save.
-func (p *partition) saving() uint64 {
-	if p.solver.Len() == p.stores {
-		p.solver.Grow()
-	}
-	return p.solver.Cost(p.stores) - p.solver.Cost(p.stores+1)
-}
-
-func (o *optimum) plan(t *topic.Table) error {
+func (o *optimum) plan(ctx context.Context, t *topic.Table) error {
 	o.load(t)
-	o.distribute()
+	if o.shared {
+		return o.share(ctx)
+	}
+	for _, p := range o.partitions {
+		p.stores = max(1, min(o.budget, len(p.topics)))
+		if err := o.solve(ctx, p, p.stores); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -78,58 +93,60 @@ func (o *optimum) load(t *topic.Table) {
 	for i := range partitions {
 		partitions[i] = &partition{}
 	}
-	bytes := make([]uint64, t.Nodes())
+	bytes, total := make([]uint64, t.Nodes()), uint64(0)
 	for i := range bytes {
 		if id := topic.ID(i); t.IsTopic(id) {
 			p := partitions[t.Partition(id)]
 			p.topics = append(p.topics, id)
 			_, bytes[i], _ = t.Stats(id)
+			total += bytes[i]
 		}
 	}
+	shift := max(0, bits.Len64(total)+bits.Len(uint(t.Topics()))-64) // so that costs fit
 	for _, p := range partitions {
 		slices.SortFunc(p.topics, func(a, b topic.ID) int {
 			return cmp.Or(cmp.Compare(bytes[b], bytes[a]), cmp.Compare(a, b))
 		})
 		items := make([]runs.Item, len(p.topics))
 		for i, id := range p.topics {
-			items[i] = runs.Item{Topics: 1, Weight: bytes[id]}
+			items[i] = runs.Item{Topics: 1, Weight: bytes[id] >> shift}
 		}
 		p.solver, p.stores = runs.New(items), 1
 	}
-	o.partitions = partitions
+	o.partitions, o.usedBytes = partitions, 0
 }
 
-// distribute distributes the budget over the partitions.
-func (o *optimum) distribute() {
-	left := 0
+// share distributes the budget over the partitions.
+func (o *optimum) share(ctx context.Context) error {
+	left, queue := 0, &bySaving{}
 	for _, p := range o.partitions {
-		own := min(o.budget, len(p.topics))
-		left += own - 1
-		if !o.shared {
-			p.setStores(max(1, own))
+		left += min(o.budget, len(p.topics)) - 1
+		if err := o.offer(ctx, queue, p); err != nil {
+			return err
 		}
-	}
-	if !o.shared {
-		return
-	}
-	queue := &bySaving{}
-	for _, p := range o.partitions {
-		o.offer(queue, p)
 	}
 	for ; left > 0 && queue.Len() > 0; left-- {
 		p := heap.Pop(queue).(candidate).partition
 		p.stores++
-		o.offer(queue, p)
+		if err := o.offer(ctx, queue, p); err != nil {
+			return err
+		}
 	}
+	return nil
 }
 
 // offer adds a partition to the queue if it may have another store and would save something by it.
-func (o *optimum) offer(queue *bySaving, p *partition) {
-	if p.stores < min(o.maxStores, len(p.topics)) {
-		if saving := p.saving(); saving > 0 {
-			heap.Push(queue, candidate{p, saving})
-		}
+func (o *optimum) offer(ctx context.Context, queue *bySaving, p *partition) error {
+	if p.stores >= min(o.maxStores, len(p.topics)) {
+		return nil
 	}
+	if err := o.solve(ctx, p, p.stores+1); err != nil {
+		return err
+	}
+	if saving := p.solver.Cost(p.stores) - p.solver.Cost(p.stores+1); saving > 0 {
+		heap.Push(queue, candidate{p, saving})
+	}
+	return nil
 }
 
 // candidate is a partition with what it would save by another store.

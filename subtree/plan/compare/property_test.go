@@ -32,7 +32,7 @@ func group(t *rapid.T, table *topic.Table, name string, o Options) *grouping {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := a.plan(table); err != nil {
+	if err := a.plan(t.Context(), table); err != nil {
 		t.Fatal(err)
 	}
 	return a.group(table)
@@ -83,7 +83,7 @@ func TestMeasure(t *testing.T) {
 			if s >= 0 {
 				_, b, _ := table.Stats(topic.ID(id))
 				total += b
-				want.ReadCost += bytes[s]
+				want.ReadCost += float64(bytes[s])
 				want.MaxStoreBytes = max(want.MaxStoreBytes, bytes[s])
 			}
 		}
@@ -95,8 +95,9 @@ func TestMeasure(t *testing.T) {
 				read += bytes[s]
 			}
 		}
-		want.Amplification, want.SubtreeReads = ratio(want.ReadCost, total), ratio(read, all)
-		want.AllReads = ratio(want.ReadCost+read, total+all)
+		cost := uint64(want.ReadCost)
+		want.Amplification, want.SubtreeReads = ratio(cost, total), ratio(read, all)
+		want.AllReads = ratio(cost+read, total+all)
 		want.FanInMean = ratio(fan, uint64(len(reads)))
 		if got := measure(table, g); got != want {
 			t.Fatalf("measured %+v, want %+v", got, want)
@@ -114,7 +115,7 @@ func TestPlannerDoesNotBeatOptimum(t *testing.T) {
 			b := measure(table, group(t, table, best, o))
 			a := measure(table, group(t, table, other, o))
 			if b.ReadCost > a.ReadCost {
-				t.Fatalf("%s costs %d with %d stores, %s %d with %d", best, b.ReadCost, b.Stores,
+				t.Fatalf("%s costs %v with %d stores, %s %v with %d", best, b.ReadCost, b.Stores,
 					other, a.ReadCost, a.Stores)
 			}
 		}
@@ -178,11 +179,11 @@ func TestOptimum(t *testing.T) {
 		for _, n := range topics {
 			budget += min(n, o.Budget)
 		}
-		if got, want := measure(table, group(t, table, Optimum, o)).ReadCost,
+		if got, want := uint64(measure(table, group(t, table, Optimum, o)).ReadCost),
 			bestCost(table, o.Budget, 1<<30); got != want {
 			t.Fatalf("separate budgets: cost %d, want %d", got, want)
 		}
-		if got, want := measure(table, group(t, table, OptimumShared, o)).ReadCost,
+		if got, want := uint64(measure(table, group(t, table, OptimumShared, o)).ReadCost),
 			bestCost(table, o.MaxStores, budget); got != want {
 			t.Fatalf("shared budget of %d: cost %d, want %d", budget, got, want)
 		}
