@@ -115,6 +115,9 @@ func (n *Node) handleAsk(q ask.Question) ask.Answer {
 	}
 	a := n.ownStatus()
 	a.Code = code
+	if q.Op == ask.Reads {
+		a.Reads = n.stream.ReadCounts()
+	}
 	return a
 }
 

@@ -66,24 +66,29 @@ func (h *chronicle) publish(batches int) {
 				h.rnd.IntN(5), h.rnd.IntN(1+h.rnd.IntN(20)))
 			msgs[i].Payload = strings.Repeat(string(rune('a'+len(h.all)%26)), h.rnd.IntN(200))
 		}
-		r, err := h.p.settle(ctx, func(b *clustertest.Member) (fsm.Result, error) {
-			return clustertest.PublishAs(ctx, b, h.p.id, h.p.epoch, h.p.next, msgs...)
-		})
-		if err != nil {
-			for _, m := range h.c.Running() {
-				h.t.Logf("node %d: %+v", m.Index, m.Status(testContext(h.t)))
-			}
-			h.t.Fatal(err)
-		}
-		if want := uint64(len(h.all)) + 1; r.FirstSeq != want {
-			h.t.Fatalf("%+v, want first seq %d", r, want)
-		}
-		for i, m := range msgs {
-			m.Seq = r.FirstSeq + uint64(i)
-			h.all = append(h.all, m)
-		}
-		h.p.next += uint64(len(msgs))
+		h.publishBatch(ctx, msgs)
 	}
+}
+
+func (h *chronicle) publishBatch(ctx context.Context, msgs []clustertest.Message) {
+	h.t.Helper()
+	r, err := h.p.settle(ctx, func(b *clustertest.Member) (fsm.Result, error) {
+		return clustertest.PublishAs(ctx, b, h.p.id, h.p.epoch, h.p.next, msgs...)
+	})
+	if err != nil {
+		for _, m := range h.c.Running() {
+			h.t.Logf("node %d: %+v", m.Index, m.Status(testContext(h.t)))
+		}
+		h.t.Fatal(err)
+	}
+	if want := uint64(len(h.all)) + 1; r.FirstSeq != want {
+		h.t.Fatalf("%+v, want first seq %d", r, want)
+	}
+	for i, m := range msgs {
+		m.Seq = r.FirstSeq + uint64(i)
+		h.all = append(h.all, m)
+	}
+	h.p.next += uint64(len(msgs))
 }
 
 var chronicleFilters = []string{"**", "app0/**", "app1/part2/**", "app0/part1/x3/**",

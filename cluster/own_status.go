@@ -26,12 +26,16 @@ func (n *Node) ownStatus() ask.Answer {
 		Commit:    n.raft.CommitIndex(),
 		ContactMS: -1,
 		DiskLow:   n.disk.low.Load(),
+		DiskFree:  max(0, n.disk.free.Load()),
 		Problem:   n.problem(),
 		Aside:     n.asideStatus().Brief(),
 	}
 	a.Clock, a.Heard = n.opts.clock().UnixNano(), time.Now()
 	if t := n.raft.LastContact(); !t.IsZero() {
 		a.ContactMS = time.Since(t).Milliseconds()
+	}
+	if h := n.stream.HistoryStatus(); h != nil {
+		a.History = h.Bytes
 	}
 	if a.Leader {
 		a.ContactMS = 0

@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/cantus-bus/cantus/cluster/demand"
 	"github.com/cantus-bus/cantus/cluster/stream"
 	"github.com/cantus-bus/cantus/fsm"
 	"github.com/cantus-bus/cantus/internal/record"
@@ -65,6 +66,7 @@ func (n *Node) plan(ctx context.Context, r stream.PlanRequest) (made []fsm.Gener
 		Budget:        n.opts.History.StoresPerPartition,
 		MinStoreBytes: n.opts.History.MinStoreBytes,
 	}
+	r.OtherReads = func() []demand.Counts { return n.asker.ReadCounts(ctx, n.aliveIDs()) }
 	for {
 		start := time.Now()
 		g, ok, err := n.stream.NextPlan(r)

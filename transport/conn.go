@@ -23,6 +23,7 @@ import (
 // Lock order: none. subs, ready.mu, history.mu and replies.mu are never held together.
 type conn struct {
 	server  *Server
+	client  stream.Client
 	opts    *Options
 	broker  Broker
 	stream  *stream.Stream
@@ -85,6 +86,7 @@ func newConn(s *Server, nc net.Conn) *conn {
 		stream:   s.opts.Broker.Stream(),
 		metrics:  s.metrics,
 		nc:       nc,
+		client:   stream.Client{Protocol: "binary", Addr: nc.RemoteAddr().String()},
 		log:      s.opts.Logger.With("client", nc.RemoteAddr()),
 		wake:     make(chan struct{}, 1),
 		room:     make(chan struct{}, 1),

@@ -54,6 +54,7 @@ func (c *conn) subscribe(f wire.Frame) error {
 			Start:   req.Start,
 			Value:   req.Value,
 			Wake:    s.wake,
+			Client:  &c.client,
 		},
 		prev:   req.Prev,
 		minSeq: req.MinSeq,

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cantus-bus/cantus/cluster/demand"
 	"github.com/cantus-bus/cantus/cluster/gossip"
 	"github.com/cantus-bus/cantus/cluster/report"
 	"github.com/cantus-bus/cantus/fsm"
@@ -32,6 +33,7 @@ const (
 	Status     = "status"     // only the answer itself is wanted
 	Barrier    = "barrier"    // commit a barrier; for the leader
 	Checkpoint = "checkpoint" // commit the checkpoint whose id is Arg; for the leader
+	Reads      = "reads"      // fill in Answer.Reads
 )
 
 // Question is a question to another node.
@@ -54,7 +56,9 @@ type Answer struct {
 	Commit    uint64   `json:"c"` // commit index
 	ContactMS int64    `json:"m"` // time since the last contact with the leader; -1 means never
 	DiskLow   bool     `json:"d,omitempty"`
-	Problem   string   `json:"p,omitempty"` // "" if the node is healthy
+	DiskFree  int64    `json:"df,omitempty"` // in bytes; 0 if it is not known
+	History   int64    `json:"hb,omitempty"` // bytes of the files of history
+	Problem   string   `json:"p,omitempty"`  // "" if the node is healthy
 	// Clock is the time of the node's clock in Unix nanoseconds. Older versions do not send it.
 	Clock int64 `json:"w,omitempty"`
 	// Started is when the node started, in Unix nanoseconds. It tells nodes with the same id apart.
@@ -62,6 +66,7 @@ type Answer struct {
 	Started int64 `json:"b,omitempty"`
 
 	Aside *report.AsideStatus `json:"e,omitempty"` // shortened to fit into a datagram
+	Reads demand.Counts       `json:"r,omitempty"` // only for the question Reads
 
 	// Heard is when the answer arrived, by the clock of the node that asked. It is not sent.
 	Heard time.Time `json:"-"`

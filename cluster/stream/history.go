@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 
 	"github.com/cantus-bus/cantus/cluster/datadir"
+	"github.com/cantus-bus/cantus/cluster/demand"
 	"github.com/cantus-bus/cantus/fsm"
 	"github.com/cantus-bus/cantus/internal/task"
 	"github.com/cantus-bus/cantus/internal/topic"
@@ -39,6 +40,8 @@ type HistoryOptions struct {
 	// RetryMin and RetryMax bound the pause before a failed operation is tried again. The pause
 	// doubles after each failure. 0: 100 ms and 10 s.
 	RetryMin, RetryMax time.Duration
+	// WeighReads makes the stream count what readers read from history, and plan by the counts.
+	WeighReads bool
 
 	Logger hclog.Logger // nil: no log. For a node, nil means the node's logger
 }
@@ -80,6 +83,8 @@ type history struct {
 
 	// historyMessages and tipMessages count what readers got from history and from the tip.
 	historyMessages, tipMessages atomic.Uint64
+
+	reads *demand.Counter // nil unless o.WeighReads is set
 }
 
 // openHistory opens the folder, and makes the tip keep the messages that are not in it.
@@ -102,6 +107,9 @@ func openHistory(o HistoryOptions, table *topic.Table, tip *tipstore.Store) (*hi
 		table:  table,
 		tip:    tip,
 		failed: make(chan error, 1),
+	}
+	if o.WeighReads {
+		h.reads = demand.NewCounter(table)
 	}
 	h.archiver = archiver{
 		h:         h,

@@ -1,9 +1,13 @@
 package stream
 
 import (
+	"cmp"
+	"slices"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cantus-bus/cantus/internal/topic"
 )
 
 // openReaders are the readers whose lag is measured: those that are woken for new messages. The
@@ -28,6 +32,52 @@ func (o *openReaders) remove(r *Reader) {
 	o.open = o.open[:last]
 }
 
+// reached returns how far an open reader has got, at most head. A reader that waits for its next
+// match is not behind, however old its last one is. It is safe for concurrent use.
+func (r *Reader) reached(head uint64) uint64 {
+	position, _ := r.watch.Quiet(r.shown.Load())
+	return min(position, head)
+}
+
+// Client says who reads. The readers of a connection share one.
+type Client struct{ Protocol, Addr string }
+
+// ReaderStatus describes an open reader.
+type ReaderStatus struct {
+	Client        *Client
+	Filters       topic.Filters
+	Position, Lag uint64
+}
+
+// SlowestReaders returns the n readers of clients that are furthest behind, and the number of all.
+// It is safe for concurrent use.
+func (s *Stream) SlowestReaders(n int) (slowest []ReaderStatus, total int) {
+	head := s.machine.LastSeq()
+	trim := func() {
+		slices.SortFunc(slowest, func(a, b ReaderStatus) int {
+			return cmp.Or(cmp.Compare(b.Lag, a.Lag), cmp.Compare(a.Client.Addr, b.Client.Addr))
+		})
+		slowest = slowest[:min(n, len(slowest))]
+	}
+	s.following.mu.Lock()
+	defer s.following.mu.Unlock()
+	for _, r := range s.following.open {
+		if r.client == nil {
+			continue
+		}
+		at := r.reached(head)
+		// After a trim, slowest[n-1] is the fastest reader that may still be wanted.
+		if total++; total <= 2*n || head-at > slowest[n-1].Lag {
+			slowest = append(slowest, ReaderStatus{r.client, r.filters, at, head - at})
+		}
+		if len(slowest) == 2*n {
+			trim()
+		}
+	}
+	trim()
+	return slowest, total
+}
+
 // lagClasses are the classes by which readers are counted: each has the readers whose lag is below
 // the limit, and not in the class before.
 var lagClasses = [...]struct {
@@ -40,14 +90,12 @@ var lagClasses = [...]struct {
 	{^uint64(0), "more"},
 }
 
-// count returns the number of readers in each class, and the largest lag. head is the newest seq. A
-// reader that waits for its next match is not behind, however old its last one is.
+// count returns the number of readers in each class, and the largest lag. head is the newest seq.
 func (o *openReaders) count(head uint64) (counts [len(lagClasses)]int, largest uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, r := range o.open {
-		position, _ := r.watch.Quiet(r.shown.Load())
-		lag := head - min(position, head)
+		lag := head - r.reached(head)
 		largest = max(largest, lag)
 		class := 0
 		for lag >= lagClasses[class].limit {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cantus-bus/cantus/cluster/demand"
 	"github.com/cantus-bus/cantus/fsm"
 	"github.com/cantus-bus/cantus/internal/background"
 	"github.com/cantus-bus/cantus/internal/topic"
@@ -14,6 +15,10 @@ import (
 
 // DefaultMinStoreBytes is the volume below which a store is not split further.
 const DefaultMinStoreBytes = 256 << 10
+
+// weighedStoreBytes replaces a greater minimum in plans that are weighed by reads, because a small
+// topic that is read often gains only from a small store. It is the size of a block.
+const weighedStoreBytes = 32 << 10
 
 // settledShare is the share of their bytes that windows must have in the right stores to stay in
 // place.
@@ -28,6 +33,9 @@ type PlanRequest struct {
 	// are rewritten.
 	InPlaceWindows uint64
 	Rewrite        bool // no new generation is in place
+	// OtherReads returns the ReadCounts of the other nodes. It is called only if there is something
+	// to plan, and HistoryOptions.WeighReads is set. nil: reads are not weighed.
+	OtherReads func() []demand.Counts
 }
 
 // NextPlan returns the generation to commit next, or false if there is nothing to plan. The
@@ -52,6 +60,9 @@ func (s *Stream) NextPlan(r PlanRequest) (g fsm.Generation, ok bool, err error) 
 		return g, false, nil
 	}
 	p := planner{store: s.history.store, table: s.table, opts: r.Split}
+	if s.history.reads != nil && r.OtherReads != nil {
+		p.weigh(append(r.OtherReads(), s.ReadCounts())...)
+	}
 	g = fsm.Generation{Number: s.machine.NextGeneration(), FirstWindow: w.first, LastWindow: w.last,
 		Aligned: s.machine.Aligns()}
 	compute := func() (err error) {
@@ -66,6 +77,15 @@ func (s *Stream) NextPlan(r PlanRequest) (g fsm.Generation, ok bool, err error) 
 		err = background.Do(compute)
 	}
 	return g, true, err
+}
+
+// ReadCounts returns how often filters were read from this node's history, or nil if that is not
+// counted. It is safe for concurrent use.
+func (s *Stream) ReadCounts() demand.Counts {
+	if s.history == nil {
+		return nil
+	}
+	return s.history.reads.Counts()
 }
 
 // lastBefore returns the last generation that does not begin after a window, or nil.
@@ -114,6 +134,13 @@ type planner struct {
 	store *subtree.Store
 	table *topic.Table
 	opts  plan.Options
+}
+
+// weigh makes p weigh topics by their reads, if there were any.
+func (p *planner) weigh(counts ...demand.Counts) {
+	if p.opts.Reads = demand.Weights(p.table, counts...); p.opts.Reads != nil {
+		p.opts.MinStoreBytes = min(p.opts.MinStoreBytes, weighedStoreBytes)
+	}
 }
 
 // plan computes how each partition is split in a range of windows. previous is the last

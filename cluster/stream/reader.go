@@ -25,6 +25,10 @@ type ReaderOptions struct {
 	// Wake is called once after each Arm, when there may be new messages. It runs on the goroutine
 	// that calls Apply, and must not block. nil: the caller polls.
 	Wake func()
+	// Client is for SlowestReaders, which leaves out readers without Client or Wake.
+	Client *Client
+	// Uncounted leaves the reader out of ReadCounts, as one of many that make up a single read.
+	Uncounted bool
 }
 
 // Reader returns the messages that match its filters. It is not safe for concurrent use.
@@ -36,6 +40,7 @@ type ReaderOptions struct {
 type Reader struct {
 	stream  *Stream
 	filters topic.Filters
+	client  *Client
 	watch   *tipstore.Watch // nil: there is no Wake
 	cursors *cursors        // nil until there is something to read, and after Rest
 
@@ -55,6 +60,8 @@ type Reader struct {
 	// replaying is true while startTime cannot be found, because the log is being replayed. Until
 	// then next and position are lower bounds.
 	replaying bool
+	// counted is true once the reader has counted as a read of history, or if it must not.
+	counted bool
 
 	slot int32 // in Stream.following, and guarded by its lock
 }
@@ -68,7 +75,7 @@ func (s *Stream) OpenReader(o ReaderOptions) (*Reader, error) {
 	// The head is loaded before the start is found, so that a message that arrives in between
 	// counts as new and is not missed.
 	first, head := s.Bounds()
-	r := &Reader{stream: s, filters: o.Filters, head: head}
+	r := &Reader{stream: s, filters: o.Filters, client: o.Client, head: head, counted: o.Uncounted}
 	if err := r.findStart(o, first); err != nil {
 		return nil, err
 	}

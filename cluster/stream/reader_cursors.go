@@ -94,6 +94,10 @@ func (r *Reader) useHistory() {
 	c := r.cursors
 	c.close()
 	c.history = r.stream.history.store.NewCursor(c.matcher, r.position+1)
+	if !r.counted {
+		r.counted = true
+		r.stream.history.reads.Add(r.filters)
+	}
 }
 
 // readNext reads from history until the tip is near, and then from the tip. If the tip has dropped

@@ -50,7 +50,10 @@ func wholeUpTo(through uint64, windows []fsm.Window, gs []fsm.Generation) uint64
 }
 
 // Holder is a processor or a group that needs messages beyond retention.
-type Holder struct{ Kind, Name string }
+type Holder struct {
+	Kind string `json:"kind"`
+	Name string `json:"name"`
+}
 
 // String returns the kind and the name.
 func (h Holder) String() string { return h.Kind + " " + h.Name }
