@@ -32,6 +32,7 @@ func (n *Node) Status(ctx context.Context) report.Status {
 		FirstSeq:       own.First,
 		AppliedSeq:     own.Seq,
 		ClusterVersion: n.stream.Machine().ClusterVersion(),
+		Topics:         n.stream.Table().Topics(),
 		History:        n.stream.HistoryStatus(),
 		CatchUp:        n.catchup.status(),
 		Aside:          n.asideStatus(),
@@ -197,6 +198,7 @@ func fill(s *report.NodeStatus, a ask.Answer, leaderLast uint64) {
 	} else {
 		s.AppliedIndex, s.AppliedSeq, s.LastContactMS = a.Applied, a.Seq, a.ContactMS
 		s.Problem, s.Aside = a.Problem, a.Aside
+		s.DiskFreeBytes, s.HistoryBytes = a.DiskFree, a.History
 		if leaderLast > a.Last {
 			s.LagEntries = leaderLast - a.Last
 		}

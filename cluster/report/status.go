@@ -1,5 +1,7 @@
 package report
 
+import "time"
+
 // Roles of a node in NodeStatus.
 const (
 	RoleLeader   = "leader"
@@ -43,7 +45,13 @@ type Status struct {
 	// FailureTolerance is how many more voters may fail without losing the quorum.
 	FailureTolerance int `json:"failure_tolerance"`
 
+	Summary        []Line   `json:"summary"` // see Describe
+	DamagedFolders []string `json:"damaged_folders,omitempty"`
+
 	// The other fields describe only the node that answers.
+
+	Time   time.Time `json:"time"` // of its clock
+	Topics int       `json:"topics"`
 
 	LogFirstIndex uint64 `json:"log_first_index"` // oldest entry in the log; 0 if it is empty
 	// LogKnownBytes is the size of the log without entries from before the node started.
@@ -65,6 +73,7 @@ type NodeStatus struct {
 	HTTPAddr     string `json:"http_addr"`
 	Alive        bool   `json:"alive"`         // according to gossip
 	Healthy      bool   `json:"healthy"`       // answers, has no problem, and votes if it should
+	Health       string `json:"health"`        // "ok", "bad", "waiting" or "not a member"
 	AppliedIndex uint64 `json:"applied_index"` // last log entry that the node has applied
 	AppliedSeq   uint64 `json:"applied_seq"`   // newest message that the node has applied
 	LagEntries   uint64 `json:"lag_entries"`   // log entries behind the leader
@@ -75,6 +84,9 @@ type NodeStatus struct {
 	Problem       string `json:"problem,omitempty"`
 	// Absence is why the node does not answer, in a few words. It is "" if the node answers.
 	Absence string `json:"absence,omitempty"`
+
+	DiskFreeBytes int64 `json:"disk_free_bytes,omitempty"` // 0 if it is not known
+	HistoryBytes  int64 `json:"history_bytes,omitempty"`   // likewise
 
 	// Aside is like Status.Aside, but Brief has shortened its reason.
 	Aside *AsideStatus `json:"stepped_aside,omitempty"`

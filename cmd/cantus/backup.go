@@ -96,7 +96,7 @@ func (a *app) printBackup(b backupReport) error {
 	fields := [][2]string{
 		{"backup", b.Dir},
 		{"cluster", b.ClusterID},
-		{"stream", "seq " + spanText(b.FirstSeq, b.Seq)},
+		{"stream", "seq " + units.Span(b.FirstSeq, b.Seq)},
 		{"size", sizeText(b.Bytes, b.HistoryFiles, len(b.Checkpoints))},
 		{"fetched", fmt.Sprintf("%s in %s", units.Size(b.FetchedBytes),
 			units.Millis(msDuration(b.ElapsedMS)))},
@@ -106,7 +106,7 @@ func (a *app) printBackup(b backupReport) error {
 	}
 	if b.ReplacedFiles > 0 {
 		fields = append(fields, [2]string{"repaired",
-			counted(b.ReplacedFiles, "damaged file") + " in the folder, fetched again"})
+			units.Counted(b.ReplacedFiles, "damaged file") + " in the folder, fetched again"})
 	}
 	a.Fields(fields...)
 	return nil
@@ -114,9 +114,9 @@ func (a *app) printBackup(b backupReport) error {
 
 // sizeText describes the size of a backup with its numbers of files.
 func sizeText(bytes int64, history, checkpoints int) string {
-	text := units.Size(bytes) + ", history in " + counted(history, "file")
+	text := units.Size(bytes) + ", history in " + units.Counted(history, "file")
 	if checkpoints > 0 {
-		text += ", checkpoints in " + counted(checkpoints, "file")
+		text += ", checkpoints in " + units.Counted(checkpoints, "file")
 	}
 	return text
 }
@@ -136,7 +136,7 @@ func (a *app) checkBackup(ctx context.Context, dir string) error {
 		})
 	}
 	a.Printf("%s is a complete backup of cluster %s: seq %s, %s, taken %s", dir, info.ClusterID,
-		spanText(info.FirstSeq, info.Seq), units.Size(info.Bytes), info.Time.Format(time.RFC3339))
+		units.Span(info.FirstSeq, info.Seq), units.Size(info.Bytes), info.Time.Format(time.RFC3339))
 	return nil
 }
 
@@ -183,7 +183,7 @@ func (a *app) printRestored(r backup.RestoreResult) error {
 		[2]string{"data folder", r.DataDir},
 		[2]string{"new cluster", fmt.Sprintf("%s (made from cluster %s)", r.ClusterID, r.FromID)},
 		[2]string{"new node", r.NodeID + ", its only voter"},
-		[2]string{"stream", "seq " + spanText(r.FirstSeq, r.Seq)},
+		[2]string{"stream", "seq " + units.Span(r.FirstSeq, r.Seq)},
 		[2]string{"new branch", fmt.Sprintf("%s, for messages after seq %d", r.Branch, r.Seq)},
 		[2]string{"size", sizeText(r.Bytes, r.Files, r.CheckpointFiles)},
 	)

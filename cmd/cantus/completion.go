@@ -37,6 +37,7 @@ func (a *app) argCompletions() map[string]cobra.CompletionFunc {
 		"get":              a.topics(true),
 		"group redrive":    a.groupAndLetters,
 		"group remove":     first(a.groupNames),
+		"group rewind":     first(a.groupNames),
 		"group show":       first(a.groupNames),
 		"node add":         first(a.nodes(false)),
 		"node remove":      first(a.nodes(true)),
@@ -45,6 +46,7 @@ func (a *app) argCompletions() map[string]cobra.CompletionFunc {
 		"processor rewind": first(a.processorNames),
 		"processor show":   first(a.processorNames),
 		"processor travel": first(a.processorNames),
+		"lab":              files(),
 		"pub":              first(a.topics(false)),
 		"recover":          folders,
 		"replay":           files(),
@@ -63,19 +65,24 @@ func (a *app) flagCompletions() map[string]cobra.CompletionFunc {
 		"--algorithms":         list(words(append(compare.Names(), "all")...)),
 		"--also":               folders,
 		"--at":                 a.nodes(true),
+		"--budgets":            none, // numbers
 		"--config":             files("yaml", "yml"),
+		"--contains":           none,
 		"--context":            a.contextNames,
 		"--contexts":           files("yaml", "yml"),
 		"--data":               folders,
 		"--deliver-at":         words("30s", "5m", "1h"),
+		"--file":               cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault),
 		"--from":               words("now", "first", "-5m", "-1h"),
 		"--header":             none, // KEY=VALUE
 		"--heap":               list(words(append(heapbench.Names(), "all", "none")...)),
 		"--http":               list(a.addresses(httpOf)),
 		"--interleave":         words("random", "round-robin", "16"),
+		"--listen":             none,
 		"--min-seq":            none, // a position
 		"--min-store":          words("0", "64KiB", "1MiB"),
 		"--on-fork":            words("stop", "resume", "restart"),
+		"lab --out":            files("html"),
 		"--payload":            words("text", "random"),
 		"--seq":                none, // a position
 		"--server":             list(a.addresses(serversOf)),
@@ -87,6 +94,7 @@ func (a *app) flagCompletions() map[string]cobra.CompletionFunc {
 		"--to":                 words("forever", "caught-up"),
 		"leader transfer --to": a.nodes(true),
 
+		"group rewind --to":     words("first", "now", "-5m", "-1h"),
 		"processor rewind --to": a.checkpointPositions("first", "now", "-5m", "-1h"),
 		"processor travel --to": a.checkpointPositions(),
 	}

@@ -19,14 +19,15 @@ const groupsPath = "/v1/groups"
 func (a *app) groupCmd() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "group",
-		Short: "Show and remove groups of workers, and redrive their dead letters",
+		Short: "Show, rewind and remove groups of workers; redrive dead letters",
 		Long: `A group hands each matching message, a job, to one of its members at a time,
 until one acknowledges it. A job that is given up becomes a dead letter. The
 first program that joins a group creates it.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(a.groupListCmd(), a.groupShowCmd(), a.groupRedriveCmd(), a.groupRemoveCmd())
+	cmd.AddCommand(a.groupListCmd(), a.groupShowCmd(), a.groupRedriveCmd(), a.groupRewindCmd(),
+		a.groupRemoveCmd())
 	return cmd
 }
 
@@ -95,7 +96,8 @@ func (a *app) printGroup(g httpapi.GroupDetail) {
 		[2]string{"deliveries", fmt.Sprintf("up to %d, with a lease of %v and a back-off of %v to %v",
 			s.Deliveries, exact(s.LeaseMS), exact(s.BackoffMS), exact(s.MaxBackoffMS))},
 		[2]string{"limits", fmt.Sprintf("%s in flight, %d for each member",
-			counted(s.MaxInFlight, "job"), s.MaxPerMember)},
+			units.Counted(s.MaxInFlight, "job"), s.MaxPerMember)},
+		[2]string{"position", groupPlaceText(g.GroupPlace)},
 		[2]string{"lag", lagText(g.Lag)},
 		[2]string{"unfinished", fmt.Sprintf("%d: %d in flight, %d ready, %d delayed, %d waiting",
 			g.Jobs, g.InFlight, g.Ready, g.Delayed, g.Jobs-g.InFlight-g.Ready-g.Delayed)},
@@ -114,6 +116,10 @@ func (a *app) printGroup(g httpapi.GroupDetail) {
 			return []any{l.Seq, l.Topic, printable([]byte(l.Reason))}
 		})
 	a.List("warnings", groupWarnings(g.Group))
+}
+
+func groupPlaceText(p httpapi.GroupPlace) string {
+	return fmt.Sprintf("%s (seq %d)", p.Position, p.Seq)
 }
 
 func stuckRow(j httpapi.GroupJob) []any {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cantus-bus/cantus/internal/branch"
 	"github.com/cantus-bus/cantus/internal/control"
+	"github.com/cantus-bus/cantus/internal/units"
 	"github.com/cantus-bus/cantus/transport/httpapi"
 )
 
@@ -72,7 +73,7 @@ func (a *app) redrive(ctx context.Context, name string, req httpapi.RedriveReque
 	}
 	if r.Skipped > 0 {
 		return fmt.Errorf("skipped %s: the group is full, or somebody else was faster: "+
-			"see \"cantus group show %s\"", counted(r.Skipped, "dead letter"), name)
+			"see \"cantus group show %s\"", units.Counted(r.Skipped, "dead letter"), name)
 	}
 	return err
 }
@@ -93,6 +94,75 @@ func (a *app) groupAndLetters(cmd *cobra.Command, args []string, text string) (v
 		}
 	}
 	return values, cobra.ShellCompDirectiveNoFileComp
+}
+
+// rewoundGroup is what group rewind prints.
+type rewoundGroup struct {
+	httpapi.GroupRewound
+	answeredBy
+}
+
+func (a *app) groupRewindCmd() *cobra.Command {
+	var req httpapi.GroupRewindRequest
+	cmd := &cobra.Command{
+		Use:   "rewind NAME",
+		Short: "Set the position of a group, to do jobs again or to skip them",
+		Long: `Set the position of a group to --to. It drops its unfinished jobs, and delivers
+all matches after that position or seq, or from the first message that is not
+older than that time. A later position skips messages.
+
+Members keep running, but their leases are over. Outputs and dead letters stay
+in the stream, and the same jobs publish new ones. A redriven job that is
+unfinished becomes a dead letter again.`,
+		Example: `  cantus group rewind mail --to -5m --dry-run
+  cantus group rewind mail --to first`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			r, err := a.rewindGroup(cmd.Context(), args[0], req)
+			if err != nil {
+				return err
+			}
+			return a.printRewoundGroup(r)
+		},
+	}
+	rewindFlags(cmd.Flags(), &req.To, &req.DryRun)
+	return cmd
+}
+
+func (a *app) rewindGroup(ctx context.Context, name string,
+	req httpapi.GroupRewindRequest) (r rewoundGroup, err error) {
+	path, err := namedPath("group", name)
+	if err != nil {
+		return r, err
+	}
+	if err := checkRewindTo(req.To); err != nil {
+		return r, err
+	}
+	sent := false
+	err = a.withControl(ctx, a.timeout, func(ctx context.Context, c *control.Client) error {
+		err := c.Post(ctx, path+"/rewind", req, &r.GroupRewound)
+		r.answeredBy, sent = a.answeredBy(c), true
+		return err
+	})
+	if sent && !req.DryRun && mayBeExecuted(err) {
+		err = fmt.Errorf("%w\nIf it was executed, a repeat delivers the jobs once more: "+
+			"see \"cantus group show %s\" first", err, name)
+	}
+	return r, err
+}
+
+func (a *app) printRewoundGroup(r rewoundGroup) error {
+	if a.JSON {
+		return a.Object(r)
+	}
+	did, dropped := rewindVerbs(r.Executed)
+	a.Printf("%s %s (answered by %s)", did, r.Name, r.answeredBy)
+	a.Fields(
+		[2]string{"from", groupPlaceText(r.Old)},
+		[2]string{"to", groupPlaceText(r.New)},
+		[2]string{"unfinished jobs", fmt.Sprintf("%d %s", r.Dropped, dropped)},
+	)
+	return nil
 }
 
 // removedGroup is what group remove prints.

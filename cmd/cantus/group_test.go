@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/cantus-bus/cantus/client"
 	"github.com/cantus-bus/cantus/cmd/cantus/load"
+	check "github.com/cantus-bus/cantus/internal/must"
 	"github.com/cantus-bus/cantus/transport/httpapi"
 )
 
@@ -64,7 +66,7 @@ func TestGroupCommands(t *testing.T) {
 		t.Errorf("the stuck job is %+v", j)
 	}
 	s.says(t, "group show g", 0, "first 2 segments", "seq 5 in g/key/x", "eva-", "no 4",
-		fmt.Sprint(g.Stuck[0].Behind, "+"))
+		"(seq 4)", fmt.Sprint(g.Stuck[0].Behind, "+"))
 	s.says(t, "group show h", 1, "cantus group list")
 	for line, want := range map[string]string{"group show ": "g", "group redrive ": "g",
 		"group redrive g 107 ": "106 108 109"} {
@@ -83,9 +85,87 @@ func TestGroupCommands(t *testing.T) {
 		r.Redriven != (httpapi.Redriven{Name: "g", Redriven: 2}) {
 		t.Errorf("got %+v", r)
 	}
+	s.says(t, "group rewind g --to first --dry-run", 0, "would rewind g", "(seq 4)", "(seq 0)",
+		fmt.Sprint(g.Jobs+4, " would be dropped"))
+	s.says(t, "group rewind g --to 9999", 1, "does not exist yet")
 	s.says(t, "group remove g", 0, fmt.Sprintf("unfinished jobs: %d, dead letters: 0", g.Jobs+4))
 	s.says(t, "group list", 0, "no groups")
 	s.says(t, "group list --json", 0, `"groups": []`)
+}
+
+// TestWorkersThroughRewind rewinds a group while its members run.
+func TestWorkersThroughRewind(t *testing.T) {
+	const jobs = 40
+	s, ctx := startServer(t, "--dev"), t.Context()
+	c, err := client.Connect(ctx, client.Options{Servers: []string{s.client}})
+	check.Do(t, err)
+	defer c.Close()
+	p, err := c.Producer(ctx, client.ProducerOptions{})
+	check.Do(t, err)
+	for seq := 1; seq <= jobs; seq++ {
+		check.Do(t, p.Publish(ctx, fmt.Sprint("in/", seq%4), nil))
+	}
+	check.Do(t, p.Close(ctx))
+	join := func() *client.Member {
+		m, err := c.Join(ctx, "g", client.GroupOptions{Filters: []string{"in/**"},
+			OrderBy: client.ByTopic, Lease: time.Hour})
+		check.Do(t, err)
+		return m
+	}
+	held, err := join().Fetch(ctx, 1, time.Hour) // seq 1, which blocks its key
+	check.Do(t, err)
+	done := make(chan uint64, 3*jobs)
+	working, stop := context.WithCancel(ctx)
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	defer stop()
+	for range 3 {
+		m := join()
+		workers.Go(func() { ackJobs(working, t, m, done) })
+	}
+	for range jobs * 3 / 4 {
+		<-done
+	}
+	s.says(t, "group rewind g --to first", 0, "rewound g", "(seq 0)", "10 dropped")
+	if err := held[0].Ack(ctx, client.Outgoing{Topic: "late"}); !errors.Is(err, client.ErrLate) {
+		t.Errorf("the ack of a lease from before: %v", err)
+	}
+	wantDone(t, done, 1, jobs)
+	r := decode[rewoundGroup](t, s.says(t, "group rewind g --to 30 --json", 0))
+	if !r.Executed || r.Old.Seq < jobs || r.New.Seq != 30 || r.Dropped != 0 {
+		t.Errorf("got %+v", r)
+	}
+	wantDone(t, done, 31, jobs)
+	s.says(t, "group rewind g --to 35 --http "+s.losingAnswers(t), 1, "If it was executed")
+	wantDone(t, done, 36, jobs)
+}
+
+// ackJobs acknowledges jobs until ctx ends, and sends their seqs to done.
+func ackJobs(ctx context.Context, t *testing.T, m *client.Member, done chan<- uint64) {
+	for ctx.Err() == nil {
+		jobs, err := m.Fetch(ctx, 2, time.Hour)
+		for _, j := range jobs {
+			err = errors.Join(err, j.Ack(ctx, client.Outgoing{Topic: "out"}))
+			done <- j.Seq
+		}
+		if err != nil && ctx.Err() == nil {
+			t.Error(err)
+			return
+		}
+	}
+}
+
+// wantDone checks that the next jobs that are done are those from first to last, each once.
+func wantDone(t *testing.T, done <-chan uint64, first, last uint64) {
+	t.Helper()
+	seen := map[uint64]bool{}
+	for range last - first + 1 {
+		seq := <-done
+		if seq < first || seq > last || seen[seq] {
+			t.Fatalf("job %d is done after %v, want %d to %d", seq, seen, first, last)
+		}
+		seen[seq] = true
+	}
 }
 
 // TestBenchGroup runs it several times, so that the messages of earlier runs are in the way.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cantus-bus/cantus/internal/control"
 	"github.com/cantus-bus/cantus/internal/fields"
+	"github.com/cantus-bus/cantus/internal/units"
 )
 
 // This file has what the commands for processors and groups share. A kind is "processor" or
@@ -76,7 +77,7 @@ func printRows[T any](a *app, list []T, header []string, right []int, row func(T
 	a.Table(header, right, rows)
 }
 
-func lagText(lag uint64) string { return counted(lag, "message") + ", matching or not" }
+func lagText(lag uint64) string { return units.Counted(lag, "message") + ", matching or not" }
 
 // benchName returns a new name for the processor or group of a benchmark.
 func benchName() string { return "bench-" + strings.ToLower(rand.Text()[:8]) }

@@ -44,7 +44,7 @@ func (a *app) change(ctx context.Context, done string,
 			answer.Term)
 	default:
 		a.Printf("%s; leader %s", done,
-			leaderText(report.Status{Leader: answer.Leader, Term: answer.Term, Nodes: now.Nodes}))
+			report.Status{Leader: answer.Leader, Term: answer.Term, Nodes: now.Nodes}.LeaderText())
 	}
 	return nil
 }
@@ -77,7 +77,7 @@ func (a *app) nodeListCmd() *cobra.Command {
 			}
 			a.printNodes(answer.Nodes)
 			a.List("problems", nodeProblems(answer.Nodes))
-			a.List("damaged folders", damagedFolders(report.Status{Nodes: answer.Nodes}))
+			a.List("damaged folders", report.DamagedFolders(report.Status{Nodes: answer.Nodes}))
 			return nil
 		},
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/cantus-bus/cantus/cmd/cantus/load"
 	"github.com/cantus-bus/cantus/internal/control"
 	"github.com/cantus-bus/cantus/internal/topic"
+	"github.com/cantus-bus/cantus/internal/units"
 	"github.com/cantus-bus/cantus/transport/httpapi"
 )
 
@@ -93,7 +94,7 @@ func (a *app) noteEmpty(ctx context.Context, c *control.Client, filters []string
 			text += fmt.Sprintf(": %s is for other brokers", foreign)
 		}
 		if found {
-			text += fmt.Sprintf("; '%s' has %s", spelled, counted(n, "topic"))
+			text += fmt.Sprintf("; '%s' has %s", spelled, units.Counted(n, "topic"))
 		} else if foreign != "" {
 			text += fmt.Sprintf("; if you mean a part of the tree, type '%s'", spelled)
 		}

@@ -20,6 +20,7 @@ import (
 var notRun = map[string]string{
 	"go test ./...":           "this test is part of it",
 	"cantus demo":             "TestExamples runs it",
+	"cantus lab":              "never ends; TestLabServes runs it",
 	"go install ./cmd/cantus": "the test has the same binary",
 
 	"go mod edit -replace github.com/cantus-bus/cantus=/path/to/clone": "is for another module",

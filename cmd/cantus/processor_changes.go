@@ -39,11 +39,16 @@ func (a *app) changeAtEpoch(ctx context.Context, path string, epoch uint64,
 		by, sent = a.answeredBy(c), true
 		return err
 	})
-	var refused *control.Refused
-	if err != nil && sent && !(errors.As(err, &refused) && refused.Status < 500) {
+	if sent && mayBeExecuted(err) {
 		err = fmt.Errorf("%w\nTo try again, add --epoch %d: then it cannot happen twice", err, epoch)
 	}
 	return by, err
+}
+
+// mayBeExecuted reports whether a request that was sent has failed, but may have had its effect.
+func mayBeExecuted(err error) bool {
+	var refused *control.Refused
+	return err != nil && !(errors.As(err, &refused) && refused.Status < 500)
 }
 
 // rewound is what processor rewind prints.
@@ -87,15 +92,19 @@ Checkpoints after the new position are dropped for good. --dry-run shows which.`
 			return a.printRewound(r)
 		},
 	}
-	f := cmd.Flags()
-	f.StringVar(&req.To, "to", "", "a position or seq to continue after, first, now, "+
-		"an RFC 3339 time, or how long before the newest message, such as -5m")
-	f.BoolVar(&req.DryRun, "dry-run", false, "only show what would change")
-	epochFlag(f, &req.Epoch)
+	rewindFlags(cmd.Flags(), &req.To, &req.DryRun)
+	epochFlag(cmd.Flags(), &req.Epoch)
 	return cmd
 }
 
-// checkRewindTo returns a usage error if text cannot be the new position of a processor.
+// rewindFlags defines --to and --dry-run.
+func rewindFlags(f *pflag.FlagSet, to *string, dryRun *bool) {
+	f.StringVar(to, "to", "", "a position or seq to continue after, first, now, "+
+		"an RFC 3339 time, or how long before the newest message, such as -5m")
+	f.BoolVar(dryRun, "dry-run", false, "only show what would change")
+}
+
+// checkRewindTo returns a usage error if text cannot be the new position of a processor or group.
 func checkRewindTo(text string) error {
 	if text == "" {
 		return usagef("rewind: give the new position with --to, such as --to first")
@@ -120,10 +129,7 @@ func (a *app) printRewound(r rewound) error {
 		a.Printf("%s was already rewound to %s (answered by %s)", r.Name, place(r.New), r.answeredBy)
 		return nil
 	}
-	did, dropped := "rewound", "dropped"
-	if !r.Executed {
-		did, dropped = "would rewind", "would be dropped"
-	}
+	did, dropped := rewindVerbs(r.Executed)
 	a.Printf("%s %s (answered by %s)", did, r.Name, r.answeredBy)
 	a.Fields(
 		[2]string{"from", place(r.Old)},
@@ -132,6 +138,14 @@ func (a *app) printRewound(r rewound) error {
 	)
 	a.printCheckpoints(r.Dropped)
 	return nil
+}
+
+// rewindVerbs returns the words for a rewind, or for its dry run.
+func rewindVerbs(executed bool) (did, dropped string) {
+	if executed {
+		return "rewound", "dropped"
+	}
+	return "would rewind", "would be dropped"
 }
 
 // removedProcessor is what processor remove prints.

@@ -115,8 +115,8 @@ func TestProcessorCommands(t *testing.T) {
 }
 
 // TestRewindWithLostAnswer follows the advice that rewind gives if its answer is lost.
-func TestRewindWithLostAnswer(t *testing.T) {
-	s := serveProcessor(t)
+// losingAnswers returns the URL of a proxy for the control plane that drops the answer to a POST.
+func (s *server) losingAnswers(t *testing.T) string {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: s.http})
 	lossy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
@@ -125,8 +125,13 @@ func TestRewindWithLostAnswer(t *testing.T) {
 		}
 		proxy.ServeHTTP(w, r)
 	}))
-	defer lossy.Close()
-	s.says(t, "processor rewind p --to 3 --http "+lossy.URL, 1, "add --epoch 1")
+	t.Cleanup(lossy.Close)
+	return lossy.URL
+}
+
+func TestRewindWithLostAnswer(t *testing.T) {
+	s := serveProcessor(t)
+	s.says(t, "processor rewind p --to 3 --http "+s.losingAnswers(t), 1, "add --epoch 1")
 	s.says(t, "processor rewind p --to 3 --epoch 1", 0, "already rewound", "(seq 3), epoch 2")
 }
 

@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"os"
 	"strings"
 	"time"
 
@@ -25,6 +27,7 @@ type published struct {
 
 func (a *app) pubCmd() *cobra.Command {
 	var headers headerFlags
+	var file string
 	cmd := &cobra.Command{
 		Use:   "pub TOPIC [PAYLOAD|-]",
 		Short: "Publish a message, or every line of standard input as one",
@@ -45,6 +48,15 @@ the cluster is down, a message waits for it as long as --timeout says.`,
 			if o.Headers, err = headers.parse(); err != nil {
 				return err
 			}
+			if file != "" {
+				if len(args) == 2 {
+					return usagef("pub: give either a payload or --file")
+				}
+				if o.Payload, err = a.readPayload(cmd.Context(), file); err != nil {
+					return err
+				}
+				return a.publish(cmd.Context(), o)
+			}
 			if len(args) == 2 && args[1] != "-" {
 				o.Payload = []byte(args[1])
 				return a.publish(cmd.Context(), o)
@@ -54,6 +66,8 @@ the cluster is down, a message waits for it as long as --timeout says.`,
 	}
 	f := cmd.Flags()
 	f.StringArrayVar(&headers.pairs, "header", nil, "header of the message, as KEY=VALUE (repeatable)")
+	f.StringVar(&file, "file", "",
+		"publish all bytes of this file as one message; -: of standard input")
 	f.Var((*longDuration)(&headers.ttl), "ttl",
 		"age at which groups give the message up as a dead letter; 0: never")
 	f.StringVar(&headers.deliverAt, "deliver-at", "",
@@ -93,6 +107,28 @@ func (f headerFlags) parse() (headers []client.Header, err error) {
 		at = time.Now().Add(delay)
 	}
 	return append(headers, client.DeliverAt(at)), nil
+}
+
+// readPayload returns the content of a file, or of standard input if path is "-".
+func (a *app) readPayload(ctx context.Context, path string) ([]byte, error) {
+	in := a.in
+	if path != "-" {
+		file, err := os.Open(path)
+		if err != nil {
+			return nil, fmt.Errorf("--file: %w", err)
+		}
+		defer file.Close()
+		in = file
+	}
+	if in == nil {
+		return nil, usagef("--file -: there is no standard input")
+	}
+	payload, err := io.ReadAll(io.LimitReader(load.NewInput(ctx, in), client.MaxPayload+1))
+	if err == nil && len(payload) > client.MaxPayload {
+		err = fmt.Errorf("--file %s: a payload may have at most %s", path,
+			units.Size(client.MaxPayload))
+	}
+	return payload, err
 }
 
 // publish finds the cluster, publishes, and prints the acks.

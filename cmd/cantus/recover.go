@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cantus-bus/cantus/cluster/recovery"
+	"github.com/cantus-bus/cantus/internal/units"
 )
 
 func (a *app) recoverCmd() *cobra.Command {
@@ -64,7 +65,7 @@ func (a *app) printRecovered(r recovery.Result) error {
 	a.Fields(
 		[2]string{"folder", r.Dir},
 		[2]string{"newest entry", fmt.Sprintf("term %d, index %d", r.LastTerm, r.LastIndex)},
-		[2]string{"stream", "seq " + spanText(r.FirstSeq, r.Seq)},
+		[2]string{"stream", "seq " + units.Span(r.FirstSeq, r.Seq)},
 		[2]string{"missing", orNone(r.Missing)},
 	)
 	if r.Restored == nil {

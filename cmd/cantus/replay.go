@@ -91,7 +91,7 @@ func (a *app) printLoad(r load.Result, object any) error {
 			[2]string{"elapsed", units.Millis(msDuration(r.ElapsedMS))},
 			[2]string{"rate", fmt.Sprintf("%s, %s/s", units.Rate(r.PerSecond),
 				units.Size(int64(r.MBPerS*1e6)))},
-			[2]string{"seq", spanText(r.FirstSeq, r.LastSeq)},
+			[2]string{"seq", units.Span(r.FirstSeq, r.LastSeq)},
 			[2]string{"ack p50", units.Millis(msDuration(r.P50MS))},
 			[2]string{"ack p99", units.Millis(msDuration(r.P99MS))},
 			[2]string{"ack p99.9", units.Millis(msDuration(r.P999MS))},

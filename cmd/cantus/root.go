@@ -111,7 +111,7 @@ func newRoot(a *app, s streams) *cobra.Command {
 	root.AddCommand(a.demoCmd(), a.serveCmd(), a.pubCmd(), a.subCmd(), a.getCmd(), a.replayCmd(),
 		a.statusCmd(), a.topicsCmd(), a.planCmd(), a.verifyCmd(), a.nodeCmd(), a.leaderCmd(),
 		a.snapshotCmd(), a.backupCmd(), a.restoreCmd(), a.recoverCmd(), a.benchCmd(), a.configCmd(),
-		a.contextCmd(), a.processorCmd(), a.groupCmd(), a.versionCmd())
+		a.contextCmd(), a.processorCmd(), a.groupCmd(), a.labCmd(), a.versionCmd())
 	a.addCompletions(root)
 	wrapFlags(root)
 	finish(root)

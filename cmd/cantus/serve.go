@@ -84,6 +84,9 @@ func (a *app) serve(ctx context.Context, f serveFlags) (err error) {
 		}
 		a.Printf("ready: node %s, client %s, http http://%s", d.NodeID(), d.ClientAddr(),
 			d.HTTPAddr())
+		if f.dev {
+			a.Note("open the http address in a browser to see the console")
+		}
 	})
 }
 

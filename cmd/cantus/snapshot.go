@@ -70,10 +70,10 @@ func (a *app) printSnapshot(info httpapi.TakenSnapshot) error {
 	fields := [][2]string{
 		{"snapshot", info.ID},
 		{"log index", fmt.Sprintf("%d (term %d)", info.Index, info.Term)},
-		{"stream", fmt.Sprintf("seq %s", spanText(info.FirstSeq, info.Seq))},
+		{"stream", fmt.Sprintf("seq %s", units.Span(info.FirstSeq, info.Seq))},
 		{"state", units.Size(info.StateBytes)},
 		{"history", fmt.Sprintf("%s in %s (not copied)",
-			units.Size(info.HistoryBytes), counted(info.HistoryFiles, "file"))},
+			units.Size(info.HistoryBytes), units.Counted(info.HistoryFiles, "file"))},
 	}
 	if info.Stale != "" {
 		fields = append(fields, [2]string{"MAY BE STALE", info.Stale})

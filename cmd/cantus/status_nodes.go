@@ -24,7 +24,7 @@ func (a *app) printNodes(nodes []report.NodeStatus) {
 		} else if n.AppliedIndex == 0 && n.Problem != "" {
 			seq, lag = "unknown", "unknown" // the node did not answer
 		}
-		state[i] = []any{cmp.Or(n.Name, n.ID), n.Role, nodeHealth(n), seq, lag, heard}
+		state[i] = []any{cmp.Or(n.Name, n.ID), n.Role, n.HealthText(), seq, lag, heard}
 		places[i] = [2]string{n.Name, fmt.Sprintf("id=%s client=%s http=%s raft=%s",
 			n.ID, orNone(n.ClientAddr), orNone(n.HTTPAddr), orNone(n.RaftAddr))}
 	}
@@ -34,58 +34,12 @@ func (a *app) printNodes(nodes []report.NodeStatus) {
 	a.Fields(places...)
 }
 
-func nodeHealth(n report.NodeStatus) string {
-	switch {
-	case n.Healthy:
-		return "ok"
-	case n.Role == report.RoleNew && n.Problem == "":
-		return "waiting"
-	case n.Role == report.RoleLeft && n.Problem == "":
-		return "not a member"
-	}
-	return "bad"
-}
-
-func nodeTitle(n report.NodeStatus) string {
-	if n.Name == "" {
-		return "node " + n.ID
-	}
-	return fmt.Sprintf("node %s (%s)", n.ID, n.Name)
-}
-
 // nodeProblems returns the problems of the nodes, each with the node's id and name.
 func nodeProblems(nodes []report.NodeStatus) (texts []string) {
 	for _, n := range nodes {
 		if n.Problem != "" {
-			texts = append(texts, nodeTitle(n)+": "+n.Problem)
+			texts = append(texts, n.Title()+": "+n.Problem)
 		}
 	}
 	return texts
-}
-
-// damagedFolders says which nodes have moved damaged files away, why and where to. Only the node
-// that answers gives its whole reason; those of others are shortened.
-func damagedFolders(s report.Status) (texts []string) {
-	for _, n := range s.Nodes {
-		aside := n.Aside
-		if n.ID == s.NodeID && s.Aside != nil {
-			aside = s.Aside
-		}
-		if aside != nil {
-			texts = append(texts, fmt.Sprintf(
-				"%s: %s; remove that folder when the node is healthy and nobody needs the files",
-				nodeTitle(n), aside))
-		}
-	}
-	return texts
-}
-
-// leaderText returns the name and id of the leader, and its term.
-func leaderText(s report.Status) string {
-	for _, n := range s.Nodes {
-		if n.ID == s.Leader && n.Name != "" {
-			return fmt.Sprintf("%s (%s), term %d", n.Name, n.ID, s.Term)
-		}
-	}
-	return fmt.Sprintf("%s, term %d", orNone(s.Leader), s.Term)
 }

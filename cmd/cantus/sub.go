@@ -16,19 +16,20 @@ import (
 	"github.com/cantus-bus/cantus/client"
 	"github.com/cantus-bus/cantus/cmd/cantus/load"
 	"github.com/cantus-bus/cantus/internal/units"
+	"github.com/cantus-bus/cantus/transport/httpapi"
 )
 
 // received is what sub and get print for a message. A payload that is not valid UTF-8 is in
 // payload_base64.
 type received struct {
-	Seq      uint64            `json:"seq"`
-	Position client.Position   `json:"position"` // for --from
-	Time     string            `json:"time"`
-	Topic    string            `json:"topic"`
-	Size     int               `json:"size"`
-	Headers  map[string]string `json:"headers,omitempty"`
-	Payload  *string           `json:"payload,omitempty"`
-	Base64   string            `json:"payload_base64,omitempty"`
+	Seq      uint64          `json:"seq"`
+	Position client.Position `json:"position"` // for --from
+	Time     string          `json:"time"`
+	Topic    string          `json:"topic"`
+	Size     int             `json:"size"`
+	httpapi.MessageHeaders
+	Payload *string `json:"payload,omitempty"`
+	Base64  string  `json:"payload_base64,omitempty"`
 }
 
 func (a *app) subCmd() *cobra.Command {
@@ -197,10 +198,7 @@ func toReceived(m *client.Message) received {
 		Size:     len(m.Payload),
 	}
 	for _, h := range m.Headers() {
-		if r.Headers == nil {
-			r.Headers = map[string]string{}
-		}
-		r.Headers[h.Key] = h.Value
+		r.AddHeader(h.Key, h.Value)
 	}
 	if utf8.Valid(m.Payload) {
 		text := string(m.Payload)
@@ -237,7 +235,7 @@ func (a *app) printRead(r load.ReadResult) error {
 		[2]string{"messages", fmt.Sprintf("%d (%d from history, %d from the tip, %d live)",
 			r.Messages, r.FromHistory, r.FromTip, r.FromLive)},
 		[2]string{"bytes", fmt.Sprintf("%d (%s)", r.Bytes, units.Size(int64(r.Bytes)))},
-		[2]string{"seq", spanText(r.FirstSeq, r.LastSeq)},
+		[2]string{"seq", units.Span(r.FirstSeq, r.LastSeq)},
 		[2]string{"elapsed", units.Millis(msDuration(r.ElapsedMS))},
 		[2]string{"first message", units.Millis(msDuration(r.TTFBMS))},
 		[2]string{"rate", units.Rate(r.PerSecond)},

@@ -16,8 +16,8 @@ import (
 )
 
 func (a *app) topicsCmd() *cobra.Command {
-	var depth, offset, limit int
-	var sort string
+	var depth, limit int
+	var sort, contains, after string
 	cmd := &cobra.Command{
 		Use:   "topics [FILTER]",
 		Short: "Show the topic tree with counts, a page at a time",
@@ -31,10 +31,15 @@ ever published, also those that retention has dropped.`,
 				return usagef("--sort %q: want %s", sort, strings.Join(httpapi.TopicSorts, ", "))
 			}
 			query := url.Values{
-				"depth":  {strconv.Itoa(depth)},
-				"sort":   {sort},
-				"offset": {strconv.Itoa(offset)},
-				"limit":  {strconv.Itoa(limit)},
+				"depth": {strconv.Itoa(depth)},
+				"sort":  {sort},
+				"limit": {strconv.Itoa(limit)},
+			}
+			if contains != "" {
+				query.Set("contains", contains)
+			}
+			if after != "" {
+				query.Set("after", after)
 			}
 			if len(args) == 1 {
 				query.Set("filter", args[0])
@@ -58,10 +63,10 @@ ever published, also those that retention has dropped.`,
 	f.IntVar(&depth, "depth", 0,
 		"0: list topics; N: list subtrees N segments below the filter, with their totals")
 	f.StringVar(&sort, "sort", "name", "order of the rows: "+strings.Join(httpapi.TopicSorts, ", "))
-	f.IntVar(&offset, "offset", 0, "rows to skip")
+	f.StringVar(&contains, "contains", "", "show only rows whose name has this text")
+	f.StringVar(&after, "after", "", "where to continue: each page names it for the next one")
 	f.IntVar(&limit, "limit", 100, "rows to show")
 	bound(f, "depth", &depth, 0, topic.MaxSegments)
-	bound(f, "offset", &offset, 0, 1<<31)
 	bound(f, "limit", &limit, 1, httpapi.MaxPage)
 	return cmd
 }
@@ -77,8 +82,8 @@ func (a *app) printTopics(page httpapi.TopicPage) error {
 	}
 	a.Table([]string{"topic", "messages", "bytes", "rate", "last seq", "below"},
 		[]int{1, 2, 3, 4, 5}, rows)
-	if page.Next != nil {
-		a.Note("%d of %d; for the next page add --offset %d", len(rows), page.Total, *page.Next)
+	if page.Next != "" {
+		a.Note("%d of %d; for the next page add --after %q", len(rows), page.Total, page.Next)
 	}
 	return nil
 }

@@ -28,6 +28,7 @@ var otherNames = map[string][]string{
 	"cantus group list":       {"ls"},
 	"cantus group redrive":    {"retry", "requeue"},
 	"cantus group remove":     {"rm", "delete"},
+	"cantus group rewind":     {"reset", "seek"},
 	"cantus group show":       {"describe", "info"},
 	"cantus processor list":   {"ls"},
 	"cantus processor remove": {"rm", "delete"},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cantus-bus/cantus/internal/units"
 	"github.com/cantus-bus/cantus/transport/httpapi"
 )
 
@@ -77,7 +78,7 @@ func (a *app) printVerdict(v httpapi.Verification) {
 		a.Printf("there is only one replica, at seq %d: nothing to compare", v.Seq)
 	case v.Equal:
 		a.Printf("%d replicas are equal at seq %d, including the %s that they share",
-			len(v.Nodes), v.Seq, counted(v.Files, "history file"))
+			len(v.Nodes), v.Seq, units.Counted(v.Files, "history file"))
 	case silent == len(v.Differences): // every difference is a node that did not answer
 		a.Printf("%d of %d replicas were compared and are equal at seq %d", len(v.Nodes)-silent,
 			len(v.Nodes), v.Seq)
@@ -87,7 +88,7 @@ func (a *app) printVerdict(v httpapi.Verification) {
 		a.List("differences", v.Differences)
 	}
 	if v.Equal && v.CheckpointFiles > 0 {
-		a.Printf("every replica has the %s", counted(v.CheckpointFiles, "checkpoint file"))
+		a.Printf("every replica has the %s", units.Counted(v.CheckpointFiles, "checkpoint file"))
 	}
 }
 

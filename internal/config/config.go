@@ -16,6 +16,7 @@ type Config struct {
 	Listen    Listen    `key:"listen"`
 	Tip       Tip       `key:"tip"`
 	History   History   `key:"history"`
+	Plan      Plan      `key:"plan"`
 	Retention Retention `key:"retention"`
 	Log       Log       `key:"log"`
 	Publish   Publish   `key:"publish"`
@@ -72,6 +73,11 @@ type History struct {
 	ScrubRate          Size     `key:"scrub_rate" default:"16MiB"`
 }
 
+// Plan is the section "plan".
+type Plan struct {
+	WeighReads bool `key:"weigh_reads" default:"false"`
+}
+
 // Retention is the section "retention".
 type Retention struct {
 	Age   Duration `key:"age" default:"0s"`
@@ -118,7 +124,8 @@ type Raft struct {
 
 // HTTP is the section "http".
 type HTTP struct {
-	Pprof bool `key:"pprof" default:"false"`
+	Hosts []string `key:"hosts"`
+	Pprof bool     `key:"pprof" default:"false"`
 }
 
 // Logging is the section "logging".

@@ -63,6 +63,11 @@ var docs = map[string]string{
 		"byte, and replaces damaged files from other nodes. 0s: no scrubs.",
 	"history.scrub_rate": "Maximum bytes per second that a scrub reads. 0: no scrubs.",
 
+	"plan": "How the leader splits history into stores.",
+	"plan.weigh_reads": "Counts which topics are read from history, and gives smaller stores to " +
+		"those that are read often. It applies to history that is planned from then on. Set it " +
+		"on all nodes: each counts its own readers, and the leader plans.",
+
 	"retention": "How much of the stream is kept. All nodes drop the same whole windows, oldest " +
 		"first. A window is dropped as soon as one limit allows it. The leader's configuration " +
 		"applies to all nodes.",
@@ -118,7 +123,11 @@ var docs = map[string]string{
 	"raft.stall_limit": "If a call of the log store takes longer than this, the node exits, so " +
 		"that a supervisor restarts it.",
 
-	"http":       "The control plane.",
+	"http": "The control plane.",
+	"http.hosts": "Names under which the node is reached over HTTP, such as that of a proxy. " +
+		"IP addresses, localhost, the machine's name and those in listen.http and " +
+		"cluster.advertise always work. Other names are refused, so that a foreign web page " +
+		"cannot reach the node through its own. \"*\" allows all names.",
 	"http.pprof": "Serves Go profiles under /debug/pprof.",
 
 	"logging":       "Log lines on standard error.",

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -24,6 +25,7 @@ func (c *Config) problems() []problem {
 	v.check(age == 0 || age >= time.Second, "retention.age", "must be 0s (no limit) or at least 1s")
 	v.limits(c.Limits)
 	v.raft(c.Raft)
+	v.http(c.HTTP)
 	return v.list
 }
 
@@ -101,6 +103,13 @@ func (v *validator) address(path, addr string, listen bool) bool {
 	ok := err == nil && portErr == nil && (listen || n != 0 && host != "")
 	v.check(ok, path, "%q is not host:port, as in 127.0.0.1:4790", addr)
 	return ok
+}
+
+func (v *validator) http(h HTTP) {
+	for _, name := range h.Hosts {
+		v.check(name == "*" || name != "" && !strings.ContainsAny(name, ":/*"), "http.hosts",
+			"%q is not a name such as cantus.example.com, without scheme, port or wildcard", name)
+	}
 }
 
 func (v *validator) tip(t Tip) {

@@ -213,10 +213,8 @@ func BenchmarkList(b *testing.B) {
 		o    ListOptions
 	}{
 		{"name", ListOptions{Filter: all, Limit: 100}},
-		{"name/offset900k", ListOptions{Filter: all, Offset: 900_000, Limit: 100}},
+		{"name/contains", ListOptions{Filter: all, Contains: "orders-7", Limit: 100}},
 		{"bytes", ListOptions{Filter: all, Sort: SortBytes, Limit: 100}},
-		{"bytes/offset500k", ListOptions{Filter: all, Sort: SortBytes, Offset: 500_000,
-			Limit: 100}},
 		{"depth1", ListOptions{Filter: all, Depth: 1, Limit: 100}},
 		{"depth3/bytes", ListOptions{Filter: all, Depth: 3, Sort: SortBytes, Limit: 100}},
 		{"third/name", ListOptions{Filter: region, Limit: 100}},

@@ -32,16 +32,19 @@ type ListOptions struct {
 	// Weight, if not nil, replaces Sort: the heaviest rows come first. It is called once per row
 	// and must not return a negative number.
 	Weight func(ID) float64
-	// Offset and Limit select a page of the sorted rows. A Limit of 0 or less means all rows from
-	// Offset on.
-	Offset, Limit int
+	// Contains limits the rows to those whose path has this text.
+	Contains string
+	// Skip, if not nil, reports whether a row was on an earlier page. The total includes such rows.
+	Skip func(ID) bool
+	// Limit is the size of the page. 0 or less means all rows.
+	Limit int
 }
 
-// List returns one page of rows and the total number of rows. It is safe to call while the writer
-// is active. It includes the nodes that exist when it begins; their counts may change while it
-// runs. It makes one pass over the subtree, or over the whole table if the subtree is a large part
-// of it, and sorts only the page. If Depth is not 0, it temporarily allocates up to 4 bytes per
-// node.
+// List returns the first rows that are not skipped, and the total number of rows. It is safe to
+// call while the writer is active. It includes the nodes that exist when it begins; their counts
+// may change while it runs. It makes one pass over the subtree, or over the whole table if the
+// subtree is a large part of it, and sorts only the page. If Depth is not 0, it temporarily
+// allocates up to 4 bytes per node.
 func (t *Table) List(o ListOptions) (page []Volume, total int) {
 	base, ok := t.Lookup(o.Filter.path)
 	nodes := uint32(t.Nodes())
@@ -59,5 +62,5 @@ func (t *Table) List(o ListOptions) (page []Volume, total int) {
 	default:
 		l.walk()
 	}
-	return l.page(), l.selected.total
+	return l.page(), l.total
 }

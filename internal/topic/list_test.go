@@ -24,7 +24,7 @@ func slowList(t *Table, o ListOptions) []Volume {
 	for id := ID(1); id < ID(t.Nodes()); id++ {
 		name := t.Name(id)
 		if !slowMatch(filter, name) || depth == 0 && !t.IsTopic(id) ||
-			depth > 0 && segments(name) != base+depth {
+			depth > 0 && segments(name) != base+depth || !strings.Contains(name, o.Contains) {
 			continue
 		}
 		v := Volume{ID: id, Topic: name, IsTopic: t.IsTopic(id)}
@@ -59,8 +59,10 @@ func slowList(t *Table, o ListOptions) []Volume {
 	return rows
 }
 
-func slowPage(rows []Volume, offset, limit int) []Volume {
-	rows = rows[min(max(offset, 0), len(rows)):]
+func slowPage(rows []Volume, skip func(ID) bool, limit int) []Volume {
+	rows = slices.DeleteFunc(slices.Clone(rows), func(v Volume) bool {
+		return skip != nil && skip(v.ID)
+	})
 	if limit > 0 {
 		rows = rows[:min(limit, len(rows))]
 	}
@@ -77,12 +79,14 @@ func drawTable(t *rapid.T) *Table {
 }
 
 func drawOptions(t *rapid.T) ListOptions {
+	skipped := rapid.Uint64().Draw(t, "skipped")
 	o := ListOptions{
 		Depth: rapid.IntRange(0, 3).Draw(t, "depth"),
 		Sort: rapid.SampledFrom([]string{"", SortName, SortBytes, SortMessages, SortRecent,
 			"rate"}).Draw(t, "sort"),
-		Offset: rapid.IntRange(-1, 10).Draw(t, "offset"),
-		Limit:  rapid.IntRange(-1, 10).Draw(t, "limit"),
+		Contains: rapid.SampledFrom([]string{"", "", "a", "/b"}).Draw(t, "contains"),
+		Skip:     func(id ID) bool { return skipped>>(id%64)&1 == 1 },
+		Limit:    rapid.IntRange(-1, 10).Draw(t, "limit"),
 	}
 	if rapid.Bool().Draw(t, "filtered") {
 		o.Filter = mustFilters(t, drawFilters(t)[0])[0]
@@ -94,7 +98,7 @@ func TestListAgainstDefinition(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		table, o := drawTable(t), drawOptions(t)
 		rows := slowList(table, o)
-		want := fmt.Sprintf("%d %+v", len(rows), slowPage(rows, o.Offset, o.Limit))
+		want := fmt.Sprintf("%d %+v", len(rows), slowPage(rows, o.Skip, o.Limit))
 		page, total := table.List(o)
 		if got := fmt.Sprintf("%d %+v", total, page); got != want {
 			t.Fatalf("List(%+v):\n got %s\nwant %s", o, got, want)
@@ -124,7 +128,7 @@ func listBy(t *Table, o ListOptions, nodes int, walk func(*listing)) string {
 	walk(l)
 	l.addGroups()
 	page := l.page()
-	return fmt.Sprintf("%d %+v", l.selected.total, page)
+	return fmt.Sprintf("%d %+v", l.total, page)
 }
 
 // TestListIgnoresNewerNodes checks that both walks include only nodes that existed when the list
@@ -149,7 +153,7 @@ func TestListSmallSubtreeOfLargeTable(t *testing.T) {
 	for _, o := range []ListOptions{{Filter: f}, {Filter: f, Depth: 1},
 		{Filter: f, Depth: 2, Sort: SortBytes, Limit: 7}} {
 		rows := slowList(table, o)
-		want := fmt.Sprintf("%d %+v", len(rows), slowPage(rows, o.Offset, o.Limit))
+		want := fmt.Sprintf("%d %+v", len(rows), slowPage(rows, o.Skip, o.Limit))
 		page, total := table.List(o)
 		if got := fmt.Sprintf("%d %+v", total, page); got != want || total == 0 {
 			t.Errorf("List(%+v):\n got %s\nwant %s", o, got, want)
@@ -163,8 +167,7 @@ func TestSelectorAgainstSort(t *testing.T) {
 		spread := rapid.Uint64Range(1, 10_000).Draw(t, "spread")
 		shape := rapid.SampledFrom([]string{"random", "rising", "falling", "pipe"}).Draw(t, "shape")
 		seed := rapid.Uint64().Draw(t, "seed")
-		s := newSelector(nil, rapid.IntRange(0, 7000).Draw(t, "offset"),
-			rapid.IntRange(0, 3000).Draw(t, "limit"))
+		s := newSelector(nil, rapid.IntRange(0, 7000).Draw(t, "limit"))
 		items := make([]item, n)
 		for i := range items {
 			seed = seed*6364136223846793005 + 1442695040888963407
@@ -176,10 +179,9 @@ func TestSelectorAgainstSort(t *testing.T) {
 			s.add(items[i])
 		}
 		slices.SortFunc(items, s.compare)
-		want := items[min(s.offset, n):min(s.keep, n)]
-		if got := s.finish(); !slices.Equal(got, want) || s.total != n {
-			t.Fatalf("%s: page of %d items, want %d, total %d of %d", shape, len(got), len(want),
-				s.total, n)
+		want := items[:min(s.keep, n)]
+		if got := s.finish(); !slices.Equal(got, want) {
+			t.Fatalf("%s: page of %d items, want %d", shape, len(got), len(want))
 		}
 	})
 }
@@ -193,7 +195,8 @@ func TestListByWeight(t *testing.T) {
 		}
 	}
 	weight := func(id ID) float64 { return weights[table.Name(id)] }
-	page, total := table.List(ListOptions{Weight: weight, Sort: SortName, Offset: 1, Limit: 2})
+	page, total := table.List(ListOptions{Weight: weight, Sort: SortName, Limit: 2,
+		Skip: func(id ID) bool { return table.Name(id) == "b/heavy" }})
 	var got []string
 	for _, v := range page {
 		got = append(got, v.Topic)

@@ -3,6 +3,7 @@ package topic
 import (
 	"encoding/binary"
 	"math"
+	"strings"
 )
 
 // listing is the state of one call of List.
@@ -14,7 +15,10 @@ type listing struct {
 	weight   func(ID) float64 // nil means that sort decides
 	prefix   int              // number of leading bytes that all names share
 	level    int              // depth of the rows; 0 lists the topics themselves
+	contains string
+	skip     func(ID) bool
 	groups   []group
+	total    int
 	selected selector
 }
 
@@ -37,7 +41,7 @@ const (
 
 func newListing(t *Table, base ID, nodes uint32, o ListOptions) *listing {
 	l := &listing{table: t, base: base, nodes: nodes, sort: o.Sort, weight: o.Weight,
-		prefix: len(t.Name(base))}
+		prefix: len(t.Name(base)), contains: o.Contains, skip: o.Skip}
 	var names *Table
 	switch {
 	case o.Weight != nil:
@@ -46,7 +50,7 @@ func newListing(t *Table, base ID, nodes uint32, o ListOptions) *listing {
 	default:
 		l.sort, names = SortName, t
 	}
-	l.selected = newSelector(names, o.Offset, o.Limit)
+	l.selected = newSelector(names, o.Limit)
 	return l
 }
 
@@ -135,6 +139,12 @@ func (l *listing) addGroups() {
 }
 
 func (l *listing) add(id ID, at uint32, g group) {
+	if l.contains != "" && !strings.Contains(l.table.Name(id), l.contains) {
+		return
+	}
+	if l.total++; l.skip != nil && l.skip(id) {
+		return
+	}
 	it := item{id: id, group: at}
 	if l.weight != nil {
 		// The bits of non-negative floats compare like the numbers themselves.

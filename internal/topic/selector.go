@@ -15,29 +15,25 @@ type item struct {
 	group uint32 // index in listing.groups
 }
 
-// selector finds the page [offset, offset+limit) of a sorted sequence without sorting all of it. It
-// buffers at most twice offset+limit items; when the buffer is full, a quickselect removes the
-// worse half. So n items cost O(n) comparisons, and only the page is sorted.
+// selector finds the first items of a sorted sequence without sorting all of it. It buffers at most
+// twice as many; when the buffer is full, a quickselect removes the worse half. So n items cost
+// O(n) comparisons, and only the page is sorted.
 type selector struct {
-	names  *Table // compares names if keys are equal; nil compares ids
-	offset int
-	keep   int // offset+limit. Invariant: dropped items are not among the first keep
-	total  int
-	items  []item
-	worst  item // valid if full: items holds at least keep items that are not worse
-	full   bool
+	names *Table // compares names if keys are equal; nil compares ids
+	keep  int    // Invariant: dropped items are not among the first keep
+	items []item
+	worst item // valid if full: items holds at least keep items that are not worse
+	full  bool
 }
 
 // minSelectorBuffer avoids frequent halving for small pages.
 const minSelectorBuffer = 1024
 
-func newSelector(names *Table, offset, limit int) selector {
-	offset = max(offset, 0)
-	keep := math.MaxInt
-	if limit > 0 && offset < math.MaxInt-limit {
-		keep = offset + limit
+func newSelector(names *Table, limit int) selector {
+	if limit <= 0 {
+		limit = math.MaxInt
 	}
-	return selector{names: names, offset: offset, keep: keep}
+	return selector{names: names, keep: limit}
 }
 
 func (s *selector) compare(a, b item) int {
@@ -51,7 +47,6 @@ func (s *selector) compare(a, b item) int {
 }
 
 func (s *selector) add(it item) {
-	s.total++
 	if s.full && s.compare(it, s.worst) >= 0 {
 		return
 	}
@@ -66,18 +61,10 @@ func (s *selector) add(it item) {
 
 // finish returns the page in sorted order.
 func (s *selector) finish() []item {
-	rest := s.items
-	if s.offset >= len(rest) {
-		return nil
-	}
-	s.split(rest, s.offset)
-	rest = rest[s.offset:]
-	if limit := s.keep - s.offset; limit < len(rest) {
-		s.split(rest, limit)
-		rest = rest[:limit]
-	}
-	slices.SortFunc(rest, s.compare)
-	return rest
+	s.split(s.items, s.keep)
+	page := s.items[:min(s.keep, len(s.items))]
+	slices.SortFunc(page, s.compare)
+	return page
 }
 
 // split moves the k lowest items to the front. It is Hoare's quickselect with the median of three

@@ -165,3 +165,19 @@ func short(v float64) string {
 	}
 	return text
 }
+
+// Counted returns a number with a noun, as in "1 file" and "2 files".
+func Counted[N int | int64 | uint64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// Span returns a range of seqs, as in "3 to 9". It returns "none" if last is 0.
+func Span(first, last uint64) string {
+	if last == 0 {
+		return "none"
+	}
+	return fmt.Sprintf("%d to %d", first, last)
+}

@@ -9,11 +9,25 @@ import (
 	"testing"
 
 	"github.com/cantus-bus/cantus/cluster/report"
+	"github.com/cantus-bus/cantus/cluster/stream"
+	"github.com/cantus-bus/cantus/internal/charts"
 	"github.com/cantus-bus/cantus/internal/config"
+	"github.com/cantus-bus/cantus/subtree/plan/lab"
 )
 
 // schemas are the schemas of openapi.yaml that describe a type.
 var schemas = map[string]reflect.Type{
+	"Charts":         reflect.TypeFor[Charts](),
+	"Head":           reflect.TypeFor[head](),
+	"Holder":         reflect.TypeFor[stream.Holder](),
+	"Line":           reflect.TypeFor[report.Line](),
+	"Reader":         reflect.TypeFor[Reader](),
+	"ReaderList":     reflect.TypeFor[ReaderList](),
+	"Retention":      reflect.TypeFor[Retention](),
+	"SearchPage":     reflect.TypeFor[SearchPage](),
+	"Series":         reflect.TypeFor[charts.Series](),
+	"Tail":           reflect.TypeFor[Tail](),
+	"VerifyLine":     reflect.TypeFor[verifyLine](),
 	"CatchUp":        reflect.TypeFor[report.CatchUpStatus](),
 	"ConfigEntry":    reflect.TypeFor[config.Entry](),
 	"DeadLetter":     reflect.TypeFor[DeadLetter](),
@@ -25,8 +39,24 @@ var schemas = map[string]reflect.Type{
 	"GroupJob":       reflect.TypeFor[GroupJob](),
 	"GroupList":      reflect.TypeFor[GroupList](),
 	"GroupMember":    reflect.TypeFor[GroupMember](),
+	"GroupPlace":     reflect.TypeFor[GroupPlace](),
+	"GroupRewind":    reflect.TypeFor[GroupRewindRequest](),
+	"GroupRewound":   reflect.TypeFor[GroupRewound](),
 	"GroupSettings":  reflect.TypeFor[GroupSettings](),
 	"History":        reflect.TypeFor[report.HistoryStatus](),
+	"LabCell":        reflect.TypeFor[lab.Cell](),
+	"LabCost":        reflect.TypeFor[lab.Cost](),
+	"LabCut":         reflect.TypeFor[lab.Cut](),
+	"LabMatch":       reflect.TypeFor[lab.Match](),
+	"LabMatches":     reflect.TypeFor[lab.Matches](),
+	"LabOverview":    reflect.TypeFor[lab.Overview](),
+	"LabPaint":       reflect.TypeFor[lab.Paint](),
+	"LabPending":     reflect.TypeFor[labPending](),
+	"LabProgress":    reflect.TypeFor[lab.Progress](),
+	"LabReading":     reflect.TypeFor[lab.Reading](),
+	"LabRow":         reflect.TypeFor[lab.Row](),
+	"LabStore":       reflect.TypeFor[lab.Store](),
+	"LabWeighed":     reflect.TypeFor[lab.Weighed](),
 	"LastPage":       reflect.TypeFor[LastPage](),
 	"ListedSnapshot": reflect.TypeFor[report.ListedSnapshot](),
 	"Mark":           reflect.TypeFor[mark](),

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -66,8 +67,9 @@ func TestOpenAPIHasTheRoutes(t *testing.T) {
 			Summary    string         `yaml:"summary"`
 			Responses  map[string]any `yaml:"responses"`
 			Parameters []struct {
-				Ref, Name, In string
-				Schema        struct{ Type string }
+				Ref      string `yaml:"$ref"`
+				Name, In string
+				Schema   struct{ Type string }
 			} `yaml:"parameters"`
 		} `yaml:"paths"`
 	}
@@ -84,8 +86,9 @@ func TestOpenAPIHasTheRoutes(t *testing.T) {
 					route += " " + p.Name + "..."
 				case p.In == "query":
 					route += " " + p.Name
-				case p.In == "": // the only reference to a parameter
-					route += " " + allowStale
+				case p.In == "":
+					route += " " + theDocument().find("components", "parameters",
+						filepath.Base(p.Ref), "name").(string)
 				}
 			}
 			described = append(described, route)
@@ -123,8 +126,10 @@ func TestEveryRouteAnswers(t *testing.T) {
 		switch r.pattern {
 		case "/v1/subscribe":
 			path += "?filter=a&from=first&to=caught-up"
-		case "/v1/last":
+		case "/v1/last", "/v1/tail", "/v1/search":
 			path += "?filter=a"
+		case "/v1/watch":
+			r.method = http.MethodHead // it never ends
 		}
 		status, body := call(t, r.method, ts.URL+path, "")
 		if status == http.StatusNotFound || status >= 500 &&
@@ -328,7 +333,7 @@ func TestTopics(t *testing.T) {
 	publishTo(t, ts, "", lines...)
 	var page TopicPage
 	callJSON(t, "GET", ts.URL+"/v1/topics?filter=app/**&sort=messages&limit=10", "", 200, &page)
-	if page.Total != 30 || len(page.Topics) != 10 || page.Next == nil || *page.Next != 10 {
+	if page.Total != 30 || len(page.Topics) != 10 || page.Next == "" {
 		t.Fatalf("%+v", page)
 	}
 	if top := page.Topics[0]; top.Topic != "app/t29" || top.Messages != 30 || top.Bytes != 120 ||
@@ -336,8 +341,8 @@ func TestTopics(t *testing.T) {
 		t.Errorf("first of the page: %+v", top)
 	}
 	page = TopicPage{}
-	callJSON(t, "GET", ts.URL+"/v1/topics?offset=25&sort=rate", "", 200, &page)
-	if len(page.Topics) != 5 || page.Next != nil {
+	callJSON(t, "GET", ts.URL+"/v1/topics?contains=t2&sort=rate&limit=10", "", 200, &page)
+	if len(page.Topics) != 10 || page.Total != 10 || page.Next != "" {
 		t.Errorf("last page: %+v", page)
 	}
 	callJSON(t, "GET", ts.URL+"/v1/topics?depth=1", "", 200, &page)
@@ -346,7 +351,7 @@ func TestTopics(t *testing.T) {
 		t.Errorf("depth 1: %+v", page)
 	}
 	for _, q := range []string{"filter=a/*/b", "sort=size", "limit=0", "limit=10001", "depth=-1",
-		"offset=x"} {
+		"offset=1"} {
 		var body errorBody
 		callJSON(t, "GET", ts.URL+"/v1/topics?"+q, "", 400, &body)
 	}

@@ -2,20 +2,17 @@ package httpapi
 
 import (
 	"context"
-	"encoding/base64"
 	"fmt"
 	"hash/crc32"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/cantus-bus/cantus/cluster/stream"
 	"github.com/cantus-bus/cantus/internal/branch"
 	"github.com/cantus-bus/cantus/internal/record"
 	"github.com/cantus-bus/cantus/internal/task"
-	"github.com/cantus-bus/cantus/internal/topic"
 	"github.com/cantus-bus/cantus/tipstore"
 )
 
@@ -40,47 +37,6 @@ func hasEnded(r *http.Request) bool {
 	_, text, _ := strings.Cut(r.Header.Get("Last-Event-ID"), endMark(r))
 	at, err := strconv.ParseInt(text, 10, 64)
 	return err == nil && time.Since(time.Unix(at, 0)).Abs() < reconnectTime
-}
-
-// Event is the data of a "message" event.
-type Event struct {
-	Seq uint64 `json:"seq"`
-	// Position is what clients should store instead of Seq. It stays valid if the stream is
-	// restored from a backup.
-	Position branch.Position `json:"position"`
-
-	Time  Time   `json:"time"`
-	Topic string `json:"topic"`
-	Size  int    `json:"size"` // of the payload, in bytes
-	// Payload is set if the payload is UTF-8. Otherwise PayloadBase64 is set.
-	Payload       *string           `json:"payload,omitempty"`
-	PayloadBase64 *string           `json:"payload_base64,omitempty"`
-	Headers       map[string]string `json:"headers,omitempty"`
-}
-
-func newEvent(table *topic.Table, l branch.Lineage, rec record.Record) *Event {
-	payload := rec.Payload()
-	ev := &Event{
-		Seq:      rec.Seq(),
-		Position: l.Position(rec.Seq()),
-		Time:     Time(rec.Time()),
-		Topic:    table.Name(topic.ID(rec.Topic())),
-		Size:     len(payload),
-	}
-	if utf8.Valid(payload) {
-		text := string(payload)
-		ev.Payload = &text
-	} else {
-		text := base64.StdEncoding.EncodeToString(payload)
-		ev.PayloadBase64 = &text
-	}
-	if rec.HasHeaders() {
-		ev.Headers = make(map[string]string)
-		for _, h := range rec.Headers() {
-			ev.Headers[h.Key] = h.Value
-		}
-	}
-	return ev
 }
 
 // mark is the data of a "progress" or "caught-up" event.
@@ -110,12 +66,18 @@ type eventStream struct {
 // onMatch wakes the event stream. It never blocks.
 func (e *eventStream) onMatch() { task.Kick(e.wake) }
 
-// run writes events until the stream ends.
-func (e *eventStream) run(ctx context.Context) {
-	h := e.w.Header()
+// eventHeaders sets the headers of an event stream. Like writeJSON, it always returns nil.
+func eventHeaders(w http.ResponseWriter) error {
+	h := w.Header()
 	h.Set("Content-Type", "text/event-stream")
 	h.Set("Cache-Control", "no-store")
 	h.Set("X-Accel-Buffering", "no")
+	return nil
+}
+
+// run writes events until the stream ends.
+func (e *eventStream) run(ctx context.Context) {
+	_ = eventHeaders(e.w)
 	e.w.WriteHeader(http.StatusOK)
 	if e.flush() != nil {
 		return
@@ -210,7 +172,7 @@ func (e *eventStream) fail(err error) {
 		e.addEndID()
 	}
 	e.buf = append(e.buf, "event: error\n"...)
-	e.addData(errorBody{p})
+	e.buf = appendData(e.buf, errorBody{p})
 	_ = e.flush()
 }
 
@@ -218,7 +180,7 @@ func (e *eventStream) fail(err error) {
 func (e *eventStream) addEnd() {
 	e.addEndID()
 	e.buf = append(e.buf, "event: end\n"...)
-	e.addData(e.mark(e.reader.Position()))
+	e.buf = appendData(e.buf, e.mark(e.reader.Position()))
 }
 
 func (e *eventStream) addEndID() {
@@ -251,12 +213,12 @@ func (e *eventStream) addMessages() {
 func (e *eventStream) addEvent(name string, seq uint64, v any) {
 	e.buf = append(e.stream.Position(seq).Append(append(e.buf, "id: "...)), "\nevent: "...)
 	e.buf = append(append(e.buf, name...), '\n')
-	e.addData(v)
+	e.buf = appendData(e.buf, v)
 }
 
-// addData adds the last line of an event.
-func (e *eventStream) addData(v any) {
-	e.buf = append(appendJSON(append(e.buf, "data: "...), v), "\n\n"...)
+// appendData appends the last line of an event.
+func appendData(b []byte, v any) []byte {
+	return append(appendJSON(append(b, "data: "...), v), "\n\n"...)
 }
 
 // flush writes the added events.

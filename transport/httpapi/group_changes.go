@@ -78,6 +78,50 @@ func (v view) findLetters(g *groups.Group, letters []string) (seqs []uint64, err
 	return seqs, nil
 }
 
+// GroupRewindRequest is the body of a request to rewind a group.
+type GroupRewindRequest struct {
+	To     string `json:"to"` // as in a RewindRequest
+	DryRun bool   `json:"dry_run,omitempty"`
+}
+
+// GroupRewound is the answer to a GroupRewindRequest.
+type GroupRewound struct {
+	Name     string `json:"name"`
+	Executed bool   `json:"executed"` // false after a dry run
+	// Old is as of the moment before the rewind. Members may have got a little further.
+	Old     GroupPlace `json:"old"`
+	New     GroupPlace `json:"new"`
+	Dropped uint64     `json:"dropped_jobs"` // unfinished jobs that the group had read
+}
+
+func (s *Server) postGroupRewind(w http.ResponseWriter, r *http.Request) error {
+	var req GroupRewindRequest
+	if err := readJSON(r, &req); err != nil {
+		return err
+	}
+	g, v, err := s.findGroup(r)
+	if err != nil {
+		return err
+	}
+	if e := transport.CheckGroupOp(s.node, group.Rewind); e != nil { // also for a dry run
+		return e
+	}
+	old := g.Summary()
+	to, err := s.rewindTarget(v.stream, old.Config.Filters, req.To)
+	if err != nil {
+		return err
+	}
+	answer := GroupRewound{Name: g.Name(), Executed: !req.DryRun, Old: v.groupPlace(g.Needs()),
+		New: v.groupPlace(to), Dropped: uint64(old.Jobs)}
+	if answer.Executed {
+		rewind := group.Command{Op: group.Rewind, Name: g.Name(), To: to}
+		if answer.Dropped, err = s.executeGroup(r.Context(), &rewind); err != nil {
+			return err
+		}
+	}
+	return writeJSON(w, answer)
+}
+
 // deleteGroup removes a group, and answers with what it was.
 func (s *Server) deleteGroup(w http.ResponseWriter, r *http.Request) error {
 	g, v, err := s.findGroup(r)

@@ -22,6 +22,7 @@ const maxShown = 20
 type Group struct {
 	Name     string        `json:"name"`
 	Settings GroupSettings `json:"settings"`
+	GroupPlace
 	// Lag is the number of messages from the oldest one that the group needs, also of those that do
 	// not match or are finished.
 	Lag uint64 `json:"lag"`
@@ -37,6 +38,12 @@ type Group struct {
 	// HoldsRetention is true if messages beyond retention are kept for the group.
 	HoldsRetention bool          `json:"holds_retention"`
 	Members        []GroupMember `json:"members"`
+}
+
+// GroupPlace is the position of a group. All jobs up to it are finished, later ones may be.
+type GroupPlace struct {
+	Position branch.Position `json:"position"`
+	Seq      uint64          `json:"seq"`
 }
 
 // GroupSettings are the settings of a group. See client.GroupOptions.
@@ -100,11 +107,13 @@ type DeadLetter struct {
 	Reason string `json:"reason,omitempty"`
 }
 
+func (v view) groupPlace(seq uint64) GroupPlace { return GroupPlace{v.stream.Position(seq), seq} }
+
 func (v view) describeGroup(g *groups.Group) Group {
 	s := g.Summary()
-	c := &s.Config
-	d := Group{Name: g.Name(), Lag: v.head - min(g.Needs(), v.head), Jobs: s.Jobs,
-		InFlight: s.InFlight, Ready: s.Ready, Delayed: s.Delayed, Acked: s.Acked,
+	c, seq := &s.Config, g.Needs()
+	d := Group{Name: g.Name(), GroupPlace: v.groupPlace(seq), Lag: v.head - min(seq, v.head),
+		Jobs: s.Jobs, InFlight: s.InFlight, Ready: s.Ready, Delayed: s.Delayed, Acked: s.Acked,
 		Full: s.Jobs >= group.MaxJobs, HoldsRetention: v.holds("group", g.Name()),
 		Members: []GroupMember{},
 		Settings: GroupSettings{Filters: c.Filters, OrderBy: c.OrderBy,

@@ -26,9 +26,10 @@ var states = []struct {
 
 var (
 	readRoutes = []string{"/v1/subscribe?filter=**&from=first&to=caught-up", "/v1/messages/1",
-		"/v1/last?filter=**", "/v1/topics", "/v1/plan"}
+		"/v1/last?filter=**", "/v1/topics", "/v1/plan", "/v1/tail?filter=**",
+		"/v1/search?filter=**", "/v1/readers", "/v1/retention"}
 	infoRoutes = []string{"/v1/health/live", "/v1/status", "/v1/nodes",
-		"/v1/config", "/v1/snapshots", "/v1/openapi.yaml"}
+		"/v1/config", "/v1/snapshots", "/v1/openapi.yaml", "/v1/charts", "/"}
 )
 
 // TestRefusingNode checks that a node that was removed, leaves or has not caught up refuses

@@ -22,8 +22,9 @@ info:
     seq that did not change, and is absent if the stream is another one. Every parameter that accepts a
     seq also accepts a position.
 
-    Browsers let a page read the answers of a node only if both have the same origin. So put a proxy in
-    front of the page and the node.
+    A node refuses requests of web pages from other origins (`cross_origin`), and requests for a host
+    name that is not its own or in `http.hosts` (`unknown_host`). To use it from your own page, put a
+    proxy in front of both, which passes the Host header on.
 
     Examples:
 
@@ -38,6 +39,7 @@ tags:
   - {name: groups, description: "Groups of workers and their dead letters. Programs join them with the binary protocol"}
   - {name: cluster, description: "Status, members and leader"}
   - {name: storage, description: "Topics, history, snapshots and checks"}
+  - {name: lab, description: "Ways to split topics into stores, side by side. `cantus lab` serves these routes for recorded streams"}
 paths:
   /v1/health/live:
     get:
@@ -64,6 +66,31 @@ paths:
       summary: Get the status of the cluster, as this node sees it
       responses:
         "200": {description: "Leader, term, indexes, health with reasons, and every node with its lag", content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/watch:
+    get:
+      operationId: watch
+      tags: [cluster]
+      summary: "Watch the status and the newest seq with server-sent events"
+      description: |
+        The events are `status`, every second, or less often while another node hangs; `head`, at once and
+        when the newest seq has changed, at most ten times a second; and `error`, when the node shuts down.
+        They have no ids, because each replaces the last one of its kind.
+      responses:
+        "200": {description: "The events", content: {text/event-stream: {schema: {anyOf: [{$ref: "#/components/schemas/Status"}, {$ref: "#/components/schemas/Head"}, {$ref: "#/components/schemas/ProblemBody"}]}}}}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/charts:
+    get:
+      operationId: getCharts
+      tags: [cluster]
+      summary: "Get the main metrics of a node over the last hour"
+      parameters:
+        - {name: after, in: query, schema: {type: string, format: date-time}, description: "Only the points after this time"}
+        - {$ref: "#/components/parameters/OnNode"}
+      responses:
+        "200": {description: "The points since the node started, for at most an hour", content: {application/json: {schema: {$ref: "#/components/schemas/Charts"}}}}
         "4XX": {$ref: "#/components/responses/Refusal"}
         "5XX": {$ref: "#/components/responses/Refusal"}
   /v1/nodes:
@@ -113,12 +140,17 @@ paths:
       operationId: listTopics
       tags: [storage]
       summary: Get a page of the topic tree, with message counts
+      description: |
+        The pages have each row once that existed at the first one, however the tree changes. If they are
+        sorted by a count, each has the greatest of the rows that were not shown yet. Then only the same
+        node knows `next`, and only for a while. After that it answers `cursor_expired`.
       parameters:
         - {name: filter, in: query, schema: {type: string, default: "**"}, description: A topic or a subtree}
         - {name: depth, in: query, schema: {type: integer, default: 0}, description: "0 lists topics. n lists the subtrees n segments below the filter, with the sums of their topics"}
         - {name: sort, in: query, schema: {type: string, enum: [name, bytes, messages, rate], default: name}, description: Order of the rows}
-        - {name: offset, in: query, schema: {type: integer, default: 0}, description: "`next` of the previous page"}
+        - {name: contains, in: query, schema: {type: string}, description: "Only rows whose name has this text"}
         - {name: limit, in: query, schema: {type: integer, default: 100, minimum: 1, maximum: 10000}, description: Rows of the page}
+        - {name: after, in: query, schema: {type: string}, description: "`next` of the previous page"}
       responses:
         "200": {description: A page of topics or subtrees, content: {application/json: {schema: {$ref: "#/components/schemas/TopicPage"}}}}
         "4XX": {$ref: "#/components/responses/Refusal"}
@@ -128,8 +160,19 @@ paths:
       operationId: getConfig
       tags: [cluster]
       summary: "Get the configuration in force, without secrets"
+      parameters:
+        - {$ref: "#/components/parameters/OnNode"}
       responses:
         "200": {description: Every key with its value and its source, content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/ConfigEntry"}}}}}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/retention:
+    get:
+      operationId: getRetention
+      tags: [storage]
+      summary: "Get how much of the stream the cluster keeps"
+      responses:
+        "200": {description: "The limits in force, which the leader has set", content: {application/json: {schema: {$ref: "#/components/schemas/Retention"}}}}
         "4XX": {$ref: "#/components/responses/Refusal"}
         "5XX": {$ref: "#/components/responses/Refusal"}
   /v1/plan:
@@ -161,6 +204,7 @@ paths:
       description: The snapshot has every message that was acknowledged before the request. A node that cannot be sure of that refuses with `stale`.
       parameters:
         - {$ref: "#/components/parameters/AllowStale"}
+        - {$ref: "#/components/parameters/OnNode"}
       responses:
         "200": {description: The snapshot, content: {application/json: {schema: {$ref: "#/components/schemas/TakenSnapshot"}}}}
         "4XX": {$ref: "#/components/responses/Refusal"}
@@ -170,6 +214,8 @@ paths:
       operationId: listSnapshots
       tags: [storage]
       summary: "List the snapshots from which this node could be restored, newest first"
+      parameters:
+        - {$ref: "#/components/parameters/OnNode"}
       responses:
         "200": {description: The snapshots, content: {application/json: {schema: {$ref: "#/components/schemas/SnapshotList"}}}}
         "4XX": {$ref: "#/components/responses/Refusal"}
@@ -227,8 +273,10 @@ paths:
       tags: [storage]
       summary: "Compare the state of all nodes at one seq, and the hashes of their files of history"
       description: The request waits a limited time for nodes that are still writing files. After that, a node that lacks a sealed window is one of the differences. A node that has not rewritten its windows into stores is listed in `behind`.
+      parameters:
+        - {name: progress, in: query, schema: {type: boolean, default: false}, description: "Answer with a line for each step as it begins, and a last one with the result or an error"}
       responses:
-        "200": {description: "The result, also if there are differences", content: {application/json: {schema: {$ref: "#/components/schemas/Verification"}}}}
+        "200": {description: "The result, also if there are differences", content: {application/json: {schema: {$ref: "#/components/schemas/Verification"}}, application/x-ndjson: {schema: {$ref: "#/components/schemas/VerifyLine"}}}}
         "4XX": {$ref: "#/components/responses/Refusal"}
         "5XX": {$ref: "#/components/responses/Refusal"}
   /v1/producers:
@@ -346,6 +394,60 @@ paths:
         "200": {description: The messages, content: {application/json: {schema: {$ref: "#/components/schemas/LastPage"}}}}
         "4XX": {$ref: "#/components/responses/Refusal"}
         "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/tail:
+    get:
+      operationId: getTail
+      tags: [stream]
+      summary: "Get the newest messages, and how many before them were skipped"
+      description: |
+        This is for people who watch a stream that may be faster than they can read. To get every message,
+        subscribe.
+      parameters:
+        - {name: filter, in: query, required: true, schema: {type: array, items: {type: string}}, description: "Topics and subtrees (`a/b/**`)"}
+        - {name: after, in: query, schema: {type: string}, description: "Only messages after this seq or position, such as `position` of the previous answer"}
+        - {name: limit, in: query, schema: {type: integer, default: 100, minimum: 1, maximum: 1000}, description: "Most messages of the answer. It also ends at about 16 MiB of messages"}
+        - {name: preview, in: query, schema: {type: integer, minimum: 0}, description: "Send only so many bytes of each payload"}
+      responses:
+        "200": {description: "The messages", content: {application/json: {schema: {$ref: "#/components/schemas/Tail"}}}}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/search:
+    get:
+      operationId: search
+      tags: [stream]
+      summary: "Search messages, a little at a time"
+      description: |
+        A request searches for about 200 ms, and answers with what it has found, which may be nothing. Repeat it
+        with `after`, on any node, until `next` is absent. The node keeps nothing between requests. A match has
+        all terms. Upper and lower case differ.
+      parameters:
+        - {name: filter, in: query, required: true, schema: {type: array, items: {type: string}}, description: "Topics and subtrees (`a/b/**`)"}
+        - {name: from, in: query, schema: {type: string, default: first}, description: "The oldest message to search: `first`, a seq, a position, an RFC 3339 time, or a duration before the newest message such as `-5m`"}
+        - {name: to, in: query, schema: {type: string, default: now}, description: "The newest message to search, in the same way"}
+        - {name: order, in: query, schema: {type: string, enum: [newest, oldest], default: newest}, description: "Which matches come first"}
+        - {name: topic, in: query, schema: {type: string}, description: "The topic has this text"}
+        - {name: text, in: query, schema: {type: string}, description: "The payload or the value of a header has this text"}
+        - {name: key, in: query, schema: {type: string}, description: "The payload is JSON and has this path, such as `items.0.sku`"}
+        - {name: value, in: query, schema: {type: string}, description: "The value at `key`: a string without quotes, or other JSON as it is written in the payload"}
+        - {name: limit, in: query, schema: {type: integer, default: 100, minimum: 1, maximum: 1000}, description: "Most messages of the answer. It also ends at about 16 MiB of messages"}
+        - {name: preview, in: query, schema: {type: integer, minimum: 0}, description: "Send only so many bytes of each payload"}
+        - {name: after, in: query, schema: {type: string}, description: "`next` of the previous answer. It replaces `from` and `to`"}
+      responses:
+        "200": {description: "The matches that this request has found", content: {application/json: {schema: {$ref: "#/components/schemas/SearchPage"}}}}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/readers:
+    get:
+      operationId: listReaders
+      tags: [stream]
+      summary: "List the subscriptions that are open on a node, the slowest first"
+      parameters:
+        - {name: limit, in: query, schema: {type: integer, default: 100, minimum: 1, maximum: 10000}, description: "Most readers of the answer"}
+        - {$ref: "#/components/parameters/OnNode"}
+      responses:
+        "200": {description: "The readers", content: {application/json: {schema: {$ref: "#/components/schemas/ReaderList"}}}}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
   /v1/processors:
     get:
       operationId: listProcessors
@@ -453,6 +555,28 @@ paths:
         "200": {description: The group as it was at its end, content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}}
         "4XX": {$ref: "#/components/responses/Refusal"}
         "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/groups/{name}/rewind:
+    post:
+      operationId: rewindGroup
+      tags: [groups]
+      summary: "Set the position of a group, backwards or forwards"
+      description: |
+        The group drops its unfinished jobs and delivers all matches after the new position. Members keep
+        running, but their leases are over. Outputs and dead letters stay, and a redriven job that is
+        unfinished becomes a dead letter again.
+
+        Each request rewinds, so a repeat delivers the jobs once more. After the error `unknown`, look at the
+        group first. `to` is refused as for a processor. Until all nodes run a build that can rewind groups,
+        the error is `unavailable`.
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/GroupRewind"}}}
+      responses:
+        "200": {description: The old and the new position, content: {application/json: {schema: {$ref: "#/components/schemas/GroupRewound"}}}}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
   /v1/groups/{name}/redrive:
     post:
       operationId: redriveGroup
@@ -470,6 +594,103 @@ paths:
         content: {application/json: {schema: {$ref: "#/components/schemas/RedriveRequest"}}}
       responses:
         "200": {description: How many were redriven, content: {application/json: {schema: {$ref: "#/components/schemas/Redriven"}}}}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/lab:
+    get:
+      operationId: getLab
+      tags: [lab]
+      summary: Get the figures of all ways to split the topics into stores, as far as they are computed
+      description: The first request below /v1/lab copies the counts of all topics, and begins to plan at a low priority. The node forgets all that five minutes after the last request.
+      parameters:
+        - {name: source, in: query, schema: {type: integer, default: 0, minimum: 0}, description: "An index of `sources`. A node has one"}
+      responses:
+        "200": {description: The source and its figures, content: {application/json: {schema: {$ref: "#/components/schemas/LabOverview"}}}}
+        "202": {$ref: "#/components/responses/StillComputing"}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/lab/cells:
+    get:
+      operationId: getLabCells
+      tags: [lab]
+      summary: Get a part of the topic tree, cut into cells that are wide enough to be seen
+      parameters:
+        - {name: source, in: query, schema: {type: integer, default: 0, minimum: 0}, description: "An index of `sources`. A node has one"}
+        - {name: filter, in: query, schema: {type: string, default: "**"}, description: A subtree or a topic}
+        - {name: skip, in: query, schema: {type: integer, default: 0, minimum: 0}, description: Children to leave out before those of `count`}
+        - {name: count, in: query, schema: {type: integer, minimum: 1}, description: "Only so many children of the subtree, as in a cell for a run of siblings"}
+      responses:
+        "200": {description: The cells, content: {application/json: {schema: {$ref: "#/components/schemas/LabCut"}}}}
+        "202": {$ref: "#/components/responses/StillComputing"}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/lab/stores:
+    get:
+      operationId: getLabStores
+      tags: [lab]
+      summary: Get the stores of those cells in one plan
+      parameters:
+        - {name: source, in: query, schema: {type: integer, default: 0, minimum: 0}, description: "An index of `sources`. A node has one"}
+        - {name: filter, in: query, schema: {type: string, default: "**"}, description: A subtree or a topic}
+        - {name: skip, in: query, schema: {type: integer, default: 0, minimum: 0}, description: Children to leave out before those of `count`}
+        - {name: count, in: query, schema: {type: integer, minimum: 1}, description: "Only so many children of the subtree, as in a cell for a run of siblings"}
+        - {name: algorithm, in: query, schema: {type: string, default: adaptive}, description: "One of `algorithms`, or `lens`"}
+        - {name: budget, in: query, schema: {type: integer, default: 16}, description: One of `budgets`}
+        - {name: mark, in: query, schema: {type: array, maxItems: 32, items: {type: string}}, description: "For the lens: how often each topic of a filter is read, such as `100:a/b/**`. The narrowest mark counts. Other topics are read once"}
+      responses:
+        "200": {description: The stores of each cell, content: {application/json: {schema: {$ref: "#/components/schemas/LabPaint"}}}}
+        "202": {$ref: "#/components/responses/StillComputing"}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/lab/reading:
+    get:
+      operationId: getLabReading
+      tags: [lab]
+      summary: Get what a reader of a filter wants, and what it reads with each plan
+      parameters:
+        - {name: source, in: query, schema: {type: integer, default: 0, minimum: 0}, description: "An index of `sources`. A node has one"}
+        - {name: filter, in: query, schema: {type: string, default: "**"}, description: A subtree or a topic}
+        - {name: budget, in: query, schema: {type: integer, default: 16}, description: One of `budgets`}
+        - {name: mark, in: query, schema: {type: array, maxItems: 32, items: {type: string}}, description: "For the lens: how often each topic of a filter is read, such as `100:a/b/**`. The narrowest mark counts. Other topics are read once"}
+      responses:
+        "200": {description: The bytes for each algorithm, content: {application/json: {schema: {$ref: "#/components/schemas/LabReading"}}}}
+        "202": {$ref: "#/components/responses/StillComputing"}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/lab/lens:
+    get:
+      operationId: getLabLens
+      tags: [lab]
+      summary: Plan for topics that are not read equally often, and compare that with the adaptive plan
+      parameters:
+        - {name: source, in: query, schema: {type: integer, default: 0, minimum: 0}, description: "An index of `sources`. A node has one"}
+        - {name: budget, in: query, schema: {type: integer, default: 16}, description: One of `budgets`}
+        - {name: mark, in: query, schema: {type: array, maxItems: 32, items: {type: string}}, description: "For the lens: how often each topic of a filter is read, such as `100:a/b/**`. The narrowest mark counts. Other topics are read once"}
+      responses:
+        "200": {description: The cost before and after, content: {application/json: {schema: {$ref: "#/components/schemas/LabWeighed"}}}}
+        "202": {$ref: "#/components/responses/StillComputing"}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/lab/search:
+    get:
+      operationId: searchLab
+      tags: [lab]
+      summary: Find the largest topics and subtrees whose name contains a text
+      parameters:
+        - {name: source, in: query, schema: {type: integer, default: 0, minimum: 0}, description: "An index of `sources`. A node has one"}
+        - {name: contains, in: query, schema: {type: string}, description: Case matters}
+      responses:
+        "200": {description: At most 20 matches, content: {application/json: {schema: {$ref: "#/components/schemas/LabMatches"}}}}
+        "202": {$ref: "#/components/responses/StillComputing"}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
+  /v1/lab/refresh:
+    post:
+      operationId: refreshLab
+      tags: [lab]
+      summary: Forget the copy of the counts and all plans. The next request begins anew
+      responses:
+        "200": {description: The lab is empty, content: {application/json: {schema: {type: object}}}}
         "4XX": {$ref: "#/components/responses/Refusal"}
         "5XX": {$ref: "#/components/responses/Refusal"}
   /v1/openapi.yaml:
@@ -494,6 +715,11 @@ paths:
         "5XX": {$ref: "#/components/responses/Refusal"}
 components:
   parameters:
+    OnNode:
+      name: node
+      in: query
+      schema: {type: string}
+      description: Id of the node that shall answer. The request is forwarded to it
     AllowStale:
       name: allow_stale
       in: query
@@ -538,7 +764,7 @@ components:
         term: {type: integer}
     Status:
       type: object
-      required: [cluster_id, node_id, state, healthy, leader, term, cluster_version, branch, commit_index, applied_index, first_seq, applied_seq, nodes, failure_tolerance, log_first_index, log_known_bytes]
+      required: [cluster_id, node_id, state, healthy, leader, term, cluster_version, branch, commit_index, applied_index, first_seq, applied_seq, nodes, failure_tolerance, summary, time, topics, log_first_index, log_known_bytes]
       properties:
         cluster_id: {type: string}
         node_id: {type: string, description: The node that answers}
@@ -556,6 +782,10 @@ components:
         applied_seq: {type: integer, description: Newest message that this node has applied}
         nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}
         failure_tolerance: {type: integer, description: Number of voters that may fail now without losing the quorum}
+        summary: {type: array, items: {$ref: "#/components/schemas/Line"}, description: "The lines that `cantus status` prints"}
+        damaged_folders: {type: array, items: {type: string}, description: "Which nodes have moved damaged files away, why, and where to"}
+        time: {type: string, format: date-time, description: The clock of the node that answers}
+        topics: {type: integer}
         log_first_index: {type: integer, description: "Oldest entry in the log of this node. 0 if the log is empty"}
         log_known_bytes: {type: integer, description: Size of the log entries that were stored since the node started}
         snapshot: {$ref: "#/components/schemas/Snapshot"}
@@ -564,7 +794,7 @@ components:
         history: {$ref: "#/components/schemas/History"}
     Node:
       type: object
-      required: [id, name, role, raft_addr, client_addr, http_addr, alive, healthy, applied_index, applied_seq, lag_entries, last_contact_ms, version]
+      required: [id, name, role, raft_addr, client_addr, http_addr, alive, healthy, health, applied_index, applied_seq, lag_entries, last_contact_ms, version]
       properties:
         id: {type: string}
         name: {type: string}
@@ -580,6 +810,9 @@ components:
         last_contact_ms: {type: integer, description: "Time since the node last heard from the leader. -1 if unknown"}
         version: {type: string}
         problem: {type: string}
+        health: {type: string, enum: [ok, bad, waiting, not a member]}
+        disk_free_bytes: {type: integer, description: Absent if it is not known}
+        history_bytes: {type: integer, description: Size of the files of history. Absent if it has none or is not known}
         absence: {type: string, description: "Why the node does not answer, such as `connection refused`. Absent if it answers"}
         stepped_aside: {$ref: "#/components/schemas/SteppedAside"}
     Snapshot:
@@ -648,17 +881,19 @@ components:
       properties:
         topics: {type: array, items: {$ref: "#/components/schemas/TopicRow"}}
         total: {type: integer, description: Rows of all pages}
-        next: {type: integer, description: The offset of the next page. Absent on the last page}
+        next: {type: string, description: "`after` of the next page. Absent on the last page"}
     TopicRow:
       type: object
-      required: [topic, messages, bytes, last_seq, rate, children]
+      required: [topic, messages, bytes, last_seq, rate, children, topics, is_topic]
       properties:
         topic: {type: string, description: "A topic, or a subtree if the page has a depth"}
         messages: {type: integer}
         bytes: {type: integer, description: Size of the payloads}
         last_seq: {type: integer}
         rate: {type: number, description: Messages per second over the last seconds. 0 until it was measured}
-        children: {type: integer}
+        children: {type: integer, description: Nodes one segment below}
+        topics: {type: integer, description: Topics at or below}
+        is_topic: {type: boolean, description: Whether messages were published to this very name}
     ConfigEntry:
       type: object
       required: [key, value, origin, env]
@@ -804,6 +1039,7 @@ components:
         payload: {type: string}
         payload_base64: {type: string, contentEncoding: base64}
         headers: {type: object, additionalProperties: {type: string}}
+        headers_base64: {type: object, additionalProperties: {type: string, contentEncoding: base64}, description: Headers whose values are not UTF-8}
     PublishAnswer:
       description: The answer to a message that was published
       type: object
@@ -834,7 +1070,9 @@ components:
         size: {type: integer, description: "Size of the payload, in bytes"}
         payload: {type: string}
         payload_base64: {type: string, contentEncoding: base64}
+        truncated: {type: boolean, description: "Whether `preview` has cut the payload"}
         headers: {type: object, additionalProperties: {type: string}}
+        headers_base64: {type: object, additionalProperties: {type: string, contentEncoding: base64}, description: Headers whose values are not UTF-8}
     Mark:
       description: A place in the stream
       type: object
@@ -850,6 +1088,95 @@ components:
         position: {type: string, description: "The same as a position, from which a subscription can start"}
         messages: {type: array, items: {$ref: "#/components/schemas/Message"}}
         next: {type: integer, description: "`after` of the next page. Absent on the last page"}
+    Tail:
+      type: object
+      required: [messages, seq, position, skipped, skipped_more]
+      properties:
+        messages: {type: array, items: {$ref: "#/components/schemas/Message"}, description: "Oldest first"}
+        seq: {type: integer, description: "Newest message that was considered"}
+        position: {type: string, description: "The same as a position: `after` of the next request"}
+        skipped: {type: integer, description: "Matches between `after` and the first of `messages`. 0 without `after`"}
+        skipped_more: {type: boolean, description: "Whether there may be further older matches, which the node had no time to count or no longer keeps"}
+    SearchPage:
+      type: object
+      required: [messages, first_seq, last_seq, left, scanned_messages, scanned_bytes]
+      properties:
+        messages: {type: array, items: {$ref: "#/components/schemas/Message"}}
+        first_seq: {type: integer, description: "Oldest seq of the whole search"}
+        last_seq: {type: integer, description: "Newest seq of the whole search"}
+        left: {type: integer, description: "Number of these seqs that are still to be searched"}
+        scanned_messages: {type: integer, description: "Messages that this request has looked at"}
+        scanned_bytes: {type: integer}
+        next: {type: string, description: "`after` of the next request. Absent at the end"}
+    ReaderList:
+      type: object
+      required: [node_id, total, readers]
+      properties:
+        node_id: {type: string}
+        total: {type: integer, description: "All readers of the node"}
+        readers: {type: array, items: {$ref: "#/components/schemas/Reader"}}
+    Reader:
+      type: object
+      required: [client, protocol, filters, filter_count, position, seq, lag]
+      properties:
+        client: {type: string, description: "Its address"}
+        protocol: {type: string, enum: [binary, http]}
+        filters: {type: array, items: {type: string}, description: "At most 8"}
+        filter_count: {type: integer}
+        position: {type: string, description: "The node has read all matches up to here for it"}
+        seq: {type: integer}
+        lag: {type: integer, description: "Messages after the position, also those that do not match"}
+    Head:
+      type: object
+      required: [seq]
+      properties:
+        seq: {type: integer, description: "Newest message of the node"}
+    Line:
+      type: object
+      required: [name, text]
+      properties:
+        name: {type: string}
+        text: {type: string}
+    Charts:
+      type: object
+      required: [node_id, step_ms, times, series]
+      properties:
+        node_id: {type: string}
+        step_ms: {type: integer, description: "Time between two points"}
+        times: {type: array, items: {type: string, format: date-time}}
+        series: {type: array, items: {$ref: "#/components/schemas/Series"}}
+    Series:
+      type: object
+      required: [name, title, unit, values]
+      properties:
+        name: {type: string}
+        title: {type: string}
+        unit: {type: string, enum: [per_second, bytes_per_second, bytes, seconds, count]}
+        values: {type: array, items: {type: [number, "null"]}, description: "One for each time. null if it is not known"}
+    Retention:
+      type: object
+      required: [age_ms, bytes, count, first_seq, last_seq, holders]
+      properties:
+        age_ms: {type: integer, description: "0 means no limit"}
+        bytes: {type: integer, description: "0 means no limit"}
+        count: {type: integer, description: "0 means no limit"}
+        first_seq: {type: integer, description: "Oldest message that is kept"}
+        last_seq: {type: integer}
+        holders: {type: array, items: {$ref: "#/components/schemas/Holder"}, description: "Those for which messages beyond the limits are kept"}
+    Holder:
+      type: object
+      required: [kind, name]
+      properties:
+        kind: {type: string, enum: [processor, group]}
+        name: {type: string}
+    VerifyLine:
+      type: object
+      properties:
+        step: {type: string, description: "What begins now"}
+        done: {type: integer, description: "Steps before it"}
+        steps: {type: integer}
+        result: {$ref: "#/components/schemas/Verification"}
+        error: {$ref: "#/components/schemas/Problem"}
     ProcessorList:
       type: object
       required: [processors]
@@ -912,10 +1239,12 @@ components:
         groups: {type: array, items: {$ref: "#/components/schemas/Group"}}
     Group:
       type: object
-      required: [name, settings, lag, jobs, in_flight, ready, delayed, dead, acked, full, holds_retention, members]
+      required: [name, settings, position, seq, lag, jobs, in_flight, ready, delayed, dead, acked, full, holds_retention, members]
       properties:
         name: {type: string}
         settings: {$ref: "#/components/schemas/GroupSettings"}
+        position: {type: string, description: "All jobs up to here are finished. Later ones may be, too"}
+        seq: {type: integer, description: That of the position}
         lag: {type: integer, description: "Messages from the oldest one that the group needs, also those that are finished or do not match"}
         jobs: {type: integer, description: "Unfinished jobs that the group has read. Those that are not in flight, ready or delayed wait for their key or their dead letter"}
         in_flight: {type: integer, description: Jobs that members hold}
@@ -929,10 +1258,12 @@ components:
     GroupDetail:
       description: A Group with the jobs that an operator looks for
       type: object
-      required: [name, settings, lag, jobs, in_flight, ready, delayed, dead, acked, full, holds_retention, members, stuck, dead_letters]
+      required: [name, settings, position, seq, lag, jobs, in_flight, ready, delayed, dead, acked, full, holds_retention, members, stuck, dead_letters]
       properties:
         name: {type: string}
         settings: {$ref: "#/components/schemas/GroupSettings"}
+        position: {type: string, description: "All jobs up to here are finished. Later ones may be, too"}
+        seq: {type: integer, description: That of the position}
         lag: {type: integer, description: "Messages from the oldest one that the group needs, also those that are finished or do not match"}
         jobs: {type: integer, description: "Unfinished jobs that the group has read. Those that are not in flight, ready or delayed wait for their key or their dead letter"}
         in_flight: {type: integer, description: Jobs that members hold}
@@ -946,6 +1277,28 @@ components:
         oldest: {$ref: "#/components/schemas/GroupJob"}
         stuck: {type: array, items: {$ref: "#/components/schemas/GroupJob"}, description: "Up to 20 old jobs that have failed before, and the oldest job if it is in flight and its key is parked. In a large group, only a sample of old jobs is searched"}
         dead_letters: {type: array, items: {$ref: "#/components/schemas/DeadLetter"}, description: The oldest 20 that can be redriven}
+    GroupRewind:
+      type: object
+      required: [to]
+      properties:
+        to: {type: string, description: As in a RewindRequest}
+        dry_run: {type: boolean, default: false, description: Only answer what would change}
+    GroupRewound:
+      description: "`old` is as of the moment before the rewind. Members may have got a little further"
+      type: object
+      required: [name, executed, old, new, dropped_jobs]
+      properties:
+        name: {type: string}
+        executed: {type: boolean, description: False after a dry run}
+        old: {$ref: "#/components/schemas/GroupPlace"}
+        new: {$ref: "#/components/schemas/GroupPlace"}
+        dropped_jobs: {type: integer, description: Unfinished jobs that the group had read. Those after the new position come again}
+    GroupPlace:
+      type: object
+      required: [position, seq]
+      properties:
+        position: {type: string}
+        seq: {type: integer}
     GroupSettings:
       type: object
       required: [filters, order_by, lease_ms, deliveries, backoff_ms, max_backoff_ms, max_in_flight, max_per_member, dead_letters]
@@ -1002,6 +1355,124 @@ components:
         name: {type: string}
         redriven: {type: integer, description: Dead letters that have become jobs}
         skipped: {type: integer, description: "Those for which the group had no room, or that another request has redriven meanwhile"}
+    LabOverview:
+      type: object
+      required: [sources, version, topics, partitions, bytes, algorithms, budgets, default_budget, max_reads, rows, progress]
+      properties:
+        sources: {type: array, items: {type: string}}
+        version: {type: integer, description: "It changes when the counts are copied again. Answers of two versions do not fit together"}
+        taken: {type: string, format: date-time, description: "When a node copied its counts. A recording has none, and only a recording has churn"}
+        topics: {type: integer}
+        partitions: {type: integer}
+        bytes: {type: integer}
+        algorithms: {type: array, items: {type: string}}
+        budgets: {type: array, items: {type: integer}}
+        default_budget: {type: integer}
+        max_reads: {type: integer, description: "Of a mark"}
+        rows: {type: array, items: {$ref: "#/components/schemas/LabRow"}}
+        progress: {$ref: "#/components/schemas/LabProgress"}
+    LabProgress:
+      type: object
+      required: [done, steps]
+      properties:
+        done: {type: integer}
+        steps: {type: integer}
+        doing: {type: string, description: "Absent when all is done"}
+    LabPending:
+      type: object
+      required: [pending]
+      properties:
+        pending: {$ref: "#/components/schemas/LabProgress"}
+    LabRow:
+      description: "The figures of a plan, as `cantus bench split` prints them"
+      type: object
+      required: [algorithm, budget, stores, read_cost, amplification, subtree_amplification, all_amplification, max_store_bytes, fan_in_mean, fan_in_max, plan_ms]
+      properties:
+        algorithm: {type: string}
+        budget: {type: integer, description: "0 if the algorithm has none"}
+        stores: {type: integer}
+        read_cost: {type: number, description: "Bytes that are read if every topic is read once. A float, which may be above 2^53"}
+        amplification: {type: number, description: "`read_cost` divided by the bytes of all topics"}
+        subtree_amplification: {type: number, description: "If every subtree is read once"}
+        all_amplification: {type: number, description: "If every topic and every subtree is read once"}
+        max_store_bytes: {type: integer}
+        fan_in_mean: {type: number, description: "Stores that the read of a subtree merges"}
+        fan_in_max: {type: integer}
+        plan_ms: {type: number}
+        churn: {type: number, description: "The share of bytes that change their store from day to day. Absent if it is not known"}
+        problem: {type: string, description: "Why there is no such plan. Then all figures are 0"}
+    LabCut:
+      type: object
+      required: [version, cells]
+      properties:
+        version: {type: integer}
+        cells: {type: array, items: {$ref: "#/components/schemas/LabCell"}, description: "Each is followed by its parts, which cover it from left to right, or it has none"}
+    LabCell:
+      description: "A topic, a subtree, or a run of siblings that are too thin"
+      type: object
+      required: [filter, level, bytes, topics]
+      properties:
+        filter: {type: string, description: "A run has that of its parent"}
+        skip: {type: integer, description: "The siblings before a run"}
+        count: {type: integer, description: "The siblings in a run"}
+        first: {type: string, description: "The filter of the first of them"}
+        last: {type: string}
+        level: {type: integer, description: "0 for the first cell, 1 for its parts, and so on"}
+        bytes: {type: integer}
+        topics: {type: integer}
+    LabPaint:
+      description: "All lists but `stores` have an item for each cell"
+      type: object
+      required: [version, stores, main, counts, read_bytes]
+      properties:
+        version: {type: integer}
+        stores: {type: array, items: {$ref: "#/components/schemas/LabStore"}, description: "Those of `main`, and the 400 largest of the first cell"}
+        main: {type: array, items: {type: integer}, description: "The index of the store that has most bytes of the cell, or -1"}
+        counts: {type: array, items: {type: integer}, description: "The number of stores"}
+        read_bytes: {type: array, items: {type: integer}, description: "Their size"}
+    LabStore:
+      type: object
+      required: [rank, bytes, topics]
+      properties:
+        rank: {type: integer, description: "The place of its largest topic among all topics by size, from 0"}
+        bytes: {type: integer}
+        topics: {type: integer}
+    LabReading:
+      type: object
+      required: [wanted_bytes, topics, costs]
+      properties:
+        wanted_bytes: {type: integer}
+        topics: {type: integer}
+        costs: {type: array, items: {$ref: "#/components/schemas/LabCost"}, description: "For the plans that are computed so far"}
+    LabCost:
+      type: object
+      required: [algorithm, stores, read_bytes]
+      properties:
+        algorithm: {type: string}
+        stores: {type: integer}
+        read_bytes: {type: integer}
+    LabWeighed:
+      description: "The bytes count each topic as often as it is read. They are floats, which may be above 2^53"
+      type: object
+      required: [row, wanted_bytes, before_bytes, after_bytes]
+      properties:
+        row: {$ref: "#/components/schemas/LabRow"}
+        wanted_bytes: {type: number}
+        before_bytes: {type: number, description: "Read with the adaptive plan"}
+        after_bytes: {type: number, description: "Read with the plan for the marks"}
+    LabMatches:
+      type: object
+      required: [matches, total]
+      properties:
+        matches: {type: array, items: {$ref: "#/components/schemas/LabMatch"}, description: "The largest first"}
+        total: {type: integer}
+    LabMatch:
+      type: object
+      required: [filter, bytes, topics]
+      properties:
+        filter: {type: string}
+        bytes: {type: integer}
+        topics: {type: integer}
     ProblemBody:
       type: object
       required: [error]
@@ -1021,6 +1492,9 @@ components:
     Refusal:
       description: "What failed, why, and what to do"
       content: {application/json: {schema: {$ref: "#/components/schemas/ProblemBody"}}}
+    StillComputing:
+      description: The lab has not computed this yet. Ask again
+      content: {application/json: {schema: {$ref: "#/components/schemas/LabPending"}}}
     NotPublished:
       description: Not all messages were published
       content: {application/json: {schema: {$ref: "#/components/schemas/PublishFailure"}}}

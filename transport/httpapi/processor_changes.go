@@ -52,7 +52,7 @@ func (s *Server) postRewind(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	to, err := s.rewindTarget(v.stream, p, req.To)
+	to, err := s.rewindTarget(v.stream, p.Filters, req.To)
 	if err != nil {
 		return err
 	}
@@ -80,12 +80,12 @@ func isRewound(p *processor.Info, to, epoch uint64) bool {
 	return p.Instance == 0 && p.Position == to && (epoch == 0 || epoch == p.Epoch-1)
 }
 
-// rewindTarget returns the seq after which p shall continue. It refuses what the state machine
-// would refuse, so that a dry run does too.
-func (s *Server) rewindTarget(l branch.Lineage, p *processor.Info, text string) (uint64, error) {
+// rewindTarget returns the seq after which a processor or group with some filters shall continue.
+// It refuses what the state machine would refuse, so that a dry run does too.
+func (s *Server) rewindTarget(l branch.Lineage, filters []string, text string) (uint64, error) {
 	at, err := branch.Parse(text)
 	if err != nil {
-		return s.seqBefore(p, text)
+		return s.seqBefore(filters, text)
 	}
 	if err := l.Check(at); err != nil {
 		return 0, forked(err)
@@ -104,18 +104,18 @@ func (s *Server) rewindTarget(l branch.Lineage, p *processor.Info, text string) 
 }
 
 // seqBefore returns the seq before the one at which a subscription from start would begin.
-func (s *Server) seqBefore(p *processor.Info, start string) (uint64, error) {
+func (s *Server) seqBefore(filters []string, start string) (uint64, error) {
 	kind, value, err := wire.ParseStart(start)
 	if err != nil || start == "" || kind == wire.StartSeq {
 		return 0, badRequest(
 			"to %q: want first, now, a position, a seq such as 1042, a time such as 2026-01-31T12:00:00Z, or a time span to go back such as -5m",
 			start)
 	}
-	filters, err := topic.ParseFilters(p.Filters)
+	parsed, err := topic.ParseFilters(filters)
 	if err != nil {
 		return 0, err
 	}
-	r, err := s.node.Stream().OpenReader(stream.ReaderOptions{Filters: filters, Start: kind,
+	r, err := s.node.Stream().OpenReader(stream.ReaderOptions{Filters: parsed, Start: kind,
 		Value: value})
 	if err != nil {
 		return 0, err

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,7 @@ type PublishLine struct {
 	Payload       *string           `json:"payload,omitempty"`
 	PayloadBase64 *string           `json:"payload_base64,omitempty"`
 	Headers       map[string]string `json:"headers,omitempty"`
+	HeadersBase64 map[string][]byte `json:"headers_base64,omitempty"`
 
 	payload []byte // decoded
 }
@@ -48,7 +50,21 @@ func parseLine(line []byte) (l PublishLine, err error) {
 	if rest := bytes.TrimSpace(line[dec.InputOffset():]); len(rest) > 0 {
 		return l, badRequest("%.20q follows the object: want one message per line", rest)
 	}
-	return l, l.decodePayload()
+	return l, cmp.Or(l.decodePayload(), l.mergeHeaders())
+}
+
+// mergeHeaders adds HeadersBase64 to Headers.
+func (l *PublishLine) mergeHeaders() error {
+	for key, value := range l.HeadersBase64 {
+		if _, twice := l.Headers[key]; twice {
+			return badRequest("header %q is in headers and in headers_base64: want it once", key)
+		}
+		if l.Headers == nil {
+			l.Headers = map[string]string{}
+		}
+		l.Headers[key] = string(value)
+	}
+	return nil
 }
 
 const exampleLine = `{"topic":"a/b","payload":"text"}`

@@ -49,7 +49,7 @@ func TestEventStreamDuringReplay(t *testing.T) {
 				go func() {
 					defer close(done)
 					s.Handler().ServeHTTP(w, httptest.NewRequestWithContext(ctx, "GET",
-						"/v1/subscribe?filter=part/0&from=first", nil))
+						"http://localhost/v1/subscribe?filter=part/0&from=first", nil))
 				}()
 				synctest.Wait()
 			}

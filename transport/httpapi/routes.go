@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/cantus-bus/cantus/transport/console"
 )
 
 //go:embed openapi.yaml
@@ -34,31 +36,39 @@ type route struct {
 
 // routes returns the table of routes. It must agree with openapi.yaml.
 func (s *Server) routes() []route {
-	return []route{
+	return append(labRoutes(s.lab, s.ifCaughtUp), []route{
 		{"GET", "/v1/health/live", s.getLive, ""},
 		{"GET", "/v1/health/ready", s.getReady, ""},
 		{"GET", "/v1/status", s.getStatus, ""},
+		{"GET", "/v1/watch", s.getWatch, ""},
+		{"GET", "/v1/charts", s.onNode(s.getCharts), "after node"},
 		{"GET", "/v1/nodes", s.getNodes, ""},
 		{"POST", "/v1/nodes", s.onLeader(s.postNode), ""},
 		{"DELETE", "/v1/nodes/{id}", s.onLeader(s.deleteNode), ""},
 		{"POST", "/v1/leader/transfer", s.onLeader(s.postTransfer), ""},
-		{"GET", "/v1/topics", s.ifCaughtUp(s.getTopics), "filter depth sort offset limit"},
+		{"GET", "/v1/topics", s.ifCaughtUp(s.getTopics), "filter depth sort contains limit after"},
 		{"GET", "/v1/plan", s.ifCaughtUp(s.getPlan), "partition limit after"},
 		{"POST", "/v1/plan", s.onLeader(noBody(s.postPlan)), ""},
-		{"POST", "/v1/snapshot", s.ifMemberOrStale(noBody(s.postSnapshot)), "allow_stale"},
-		{"GET", "/v1/snapshots", s.getSnapshots, ""},
+		{"POST", "/v1/snapshot", s.onNode(s.ifMemberOrStale(noBody(s.postSnapshot))),
+			"allow_stale node"},
+		{"GET", "/v1/snapshots", s.onNode(s.getSnapshots), "node"},
 		{"GET", "/v1/files", s.ifMemberOrStale(s.getFiles), "allow_stale past"},
 		{"GET", "/v1/files/{sha256}", s.ifMemberOrStale(s.getFiles), "allow_stale"},
-		{"GET", "/v1/config", s.getConfig, ""},
+		{"GET", "/v1/config", s.onNode(s.getConfig), "node"},
+		{"GET", "/v1/retention", s.ifCaughtUp(s.getRetention), ""},
 		{"POST", "/v1/checkpoint", s.onLeader(noBody(s.postCheckpoint)), ""},
 		{"GET", "/v1/checkpoint/{id}", s.ifMember(s.getCheckpoint), ""},
-		{"GET", "/v1/verify", s.onLeader(s.getVerify), ""},
+		{"GET", "/v1/verify", s.onLeader(s.getVerify), "progress"},
 		{"POST", "/v1/producers", s.ifMember(s.postProducer), ""},
 		{"POST", "/v1/publish", s.ifMember(s.postPublish), "producer epoch branch number atomic if_last..."},
 		{"GET", "/v1/subscribe", s.ifCaughtUp(s.getSubscribe), "filter... from to count future on_fork min_seq"},
 		{"GET", "/v1/messages/{seq}", s.ifCaughtUp(s.getMessage), "wait_ms"},
 		{"GET", "/v1/last", s.ifCaughtUp(s.getLast),
 			"filter... seq min_seq linearizable limit after by_seq"},
+		{"GET", "/v1/tail", s.ifCaughtUp(s.getTail), "filter... after limit preview"},
+		{"GET", "/v1/search", s.ifCaughtUp(s.getSearch),
+			"filter... from to order topic text key value limit preview after"},
+		{"GET", "/v1/readers", s.onNode(s.ifCaughtUp(s.getReaders)), "limit node"},
 		{"GET", "/v1/processors", s.ifMemberOrStale(s.getProcessors), "allow_stale"},
 		{"GET", "/v1/processors/{name}", s.ifCaughtUp(s.getProcessor), ""},
 		{"DELETE", "/v1/processors/{name}", s.ifCaughtUp(noBody(s.deleteProcessor)), "epoch"},
@@ -68,9 +78,10 @@ func (s *Server) routes() []route {
 		{"GET", "/v1/groups/{name}", s.ifCaughtUp(s.getGroup), ""},
 		{"DELETE", "/v1/groups/{name}", s.ifCaughtUp(noBody(s.deleteGroup)), ""},
 		{"POST", "/v1/groups/{name}/redrive", s.ifCaughtUp(s.postRedrive), ""},
+		{"POST", "/v1/groups/{name}/rewind", s.ifCaughtUp(s.postGroupRewind), ""},
 		{"GET", "/v1/openapi.yaml", s.getOpenAPI, ""},
 		{"GET", "/metrics", s.getMetrics, "name[]..."},
-	}
+	}...)
 }
 
 // Handler returns the handler of all routes. It must be mounted at the root.
@@ -86,8 +97,11 @@ func (s *Server) Handler() http.Handler {
 		mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 		mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
 	}
+	files := console.Handler()
+	mux.Handle("GET /{$}", files)
+	mux.Handle("GET /console/", files)
 	mux.Handle("/", notFound(mux))
-	return s.limitWrites(mux)
+	return s.limitWrites(Guard(s.opts.Hosts, mux))
 }
 
 // sayWhy adds the reason to the errors of a handler.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/cantus-bus/cantus/cluster/report"
 	"github.com/cantus-bus/cantus/fsm"
+	"github.com/cantus-bus/cantus/internal/charts"
+	"github.com/cantus-bus/cantus/subtree/plan/lab"
 	"github.com/cantus-bus/cantus/transport"
 )
 
@@ -50,10 +53,12 @@ type Node interface {
 type Options struct {
 	Node   Node
 	Logger hclog.Logger
-	// Gatherer provides /metrics. If it is nil, the route answers 404.
+	// Gatherer provides /metrics and the charts. If it is nil, there are none.
 	Gatherer prometheus.Gatherer
 	// Config is the configuration in force, without secrets. /v1/config encodes it as JSON.
 	Config any
+	// Hosts are the names under which the server may be reached. See Guard.
+	Hosts []string
 	// Pprof enables /debug/pprof. It is off by default, because profiles reveal a lot about the
 	// process.
 	Pprof bool
@@ -93,32 +98,41 @@ type Server struct {
 	opts  Options
 	node  Node
 	rates *rateSampler
+	lab   *lab.Lab
+	pages topicPages
 	http  *http.Server
 	peers *http.Client // for requests to other nodes
 
 	// streams holds one token per open event stream. Its capacity is the limit.
 	streams chan struct{}
 	// uploads has the bytes of the bodies that publishes hold in memory. See upload.
-	uploads *semaphore.Weighted
+	uploads  *semaphore.Weighted
+	searches *semaphore.Weighted // see maxSearches
+
+	charts    charts.Recorder
+	recording sync.WaitGroup // the goroutine that fills charts
+
 	// stopped ends when the server stops serving the stream. This also ends the event streams,
 	// which would otherwise delay a graceful shutdown without end.
 	stopped context.Context
 	stop    context.CancelFunc
 }
 
-// NewServer returns a server. It starts no goroutine.
+// NewServer returns a server, which begins to record the charts.
 func NewServer(o Options) *Server {
 	o.setDefaults()
 	s := &Server{
 		opts:  o,
 		node:  o.Node,
 		rates: newRateSampler(o.Node.Stream().Table()),
+		lab:   newNodeLab(o.Node),
 		peers: &http.Client{Transport: &http.Transport{
 			MaxIdleConnsPerHost: 2,
 			IdleConnTimeout:     30 * time.Second,
 		}},
-		streams: make(chan struct{}, o.MaxSubscriptions),
-		uploads: semaphore.NewWeighted(maxUploads),
+		streams:  make(chan struct{}, o.MaxSubscriptions),
+		uploads:  semaphore.NewWeighted(maxUploads),
+		searches: semaphore.NewWeighted(maxSearches),
 	}
 	s.stopped, s.stop = context.WithCancel(context.Background())
 	s.http = &http.Server{
@@ -127,6 +141,9 @@ func NewServer(o Options) *Server {
 		IdleTimeout:       2 * time.Minute,
 		MaxHeaderBytes:    64 << 10,
 		ErrorLog:          o.Logger.StandardLogger(&hclog.StandardLoggerOptions{InferLevels: true}),
+	}
+	if o.Gatherer != nil {
+		s.recording.Go(s.record)
 	}
 	return s
 }
@@ -165,6 +182,8 @@ func (s *Server) Close() error {
 }
 
 func (s *Server) release() {
+	s.recording.Wait()
 	s.rates.close()
+	s.lab.Close()
 	s.peers.CloseIdleConnections()
 }

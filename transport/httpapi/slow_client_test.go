@@ -33,7 +33,7 @@ func TestPublisherThatDoesNotRead(t *testing.T) {
 	s, ts := serve(t, newFakeNode(t, "a"), func(o *Options) { o.WriteTimeout = time.Second })
 	lines := strings.Repeat(`{"topic":"a","payload":""}`+"\n", 300_000)
 	unread(t, strings.TrimPrefix(ts.URL, "http://"), fmt.Sprintf(
-		"POST /v1/publish HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s", len(lines), lines))
+		"POST /v1/publish HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s", len(lines), lines))
 	for end := time.Now().Add(time.Minute); !s.uploads.TryAcquire(maxUploads); {
 		if time.Now().After(end) {
 			t.Fatal("the server still holds the request")
@@ -61,7 +61,7 @@ func TestUnfinishedPublish(t *testing.T) {
 		}
 		conn.SetDeadline(time.Now().Add(time.Minute))
 		// The server answers "100 Continue" when it begins to read the body.
-		fmt.Fprint(conn, "POST /v1/publish HTTP/1.1\r\nHost: a\r\nContent-Length: 99\r\n"+
+		fmt.Fprint(conn, "POST /v1/publish HTTP/1.1\r\nHost: localhost\r\nContent-Length: 99\r\n"+
 			"Expect: 100-continue\r\n\r\n")
 		begun := "HTTP/1.1 100 Continue\r\n\r\n"
 		if _, err := io.ReadFull(conn, make([]byte, len(begun))); err != nil {
@@ -91,7 +91,7 @@ func TestRefusedPublisherGetsTheReason(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		fmt.Fprintf(conn, "POST /v1/publish%s HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n",
+		fmt.Fprintf(conn, "POST /v1/publish%s HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n",
 			query, len(body))
 		if _, err := conn.Write(body); err != nil {
 			t.Errorf("%s: send the body: %v", want, err)
@@ -121,7 +121,7 @@ func TestPublisherThatHangsUp(t *testing.T) {
 		}
 	}
 	line := `{"topic":"a","payload":"` + strings.Repeat("x", batchBytes) + `"}` + "\n"
-	fmt.Fprintf(conn, "POST /v1/publish HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s",
+	fmt.Fprintf(conn, "POST /v1/publish HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%s",
 		2*len(line), line+line)
 	_, _ = io.Copy(io.Discard, conn)
 	if seq := n.stream.Machine().LastSeq(); seq != 2 {
@@ -160,7 +160,7 @@ func TestReaderThatDoesNotReadDelaysNoShutdown(t *testing.T) {
 		l.conns <- server
 		served := make(chan error, 1)
 		go func() { served <- s.Serve(l) }()
-		fmt.Fprintf(client, "GET %s HTTP/1.1\r\nHost: a\r\n\r\n", path)
+		fmt.Fprintf(client, "GET %s HTTP/1.1\r\nHost: localhost\r\n\r\n", path)
 		if _, err := client.Read(make([]byte, 1)); err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/cantus-bus/cantus/cluster/report"
 	"github.com/cantus-bus/cantus/internal/wire"
@@ -32,11 +33,18 @@ func (s *Server) getReady(w http.ResponseWriter, _ *http.Request) error {
 }
 
 func (s *Server) getStatus(w http.ResponseWriter, r *http.Request) error {
-	return writeJSON(w, s.node.Status(r.Context()))
+	return writeJSON(w, s.status(r.Context()))
+}
+
+// status returns the status with its texts for people.
+func (s *Server) status(ctx context.Context) report.Status {
+	status := s.node.Status(ctx)
+	status.Describe(time.Now().UTC())
+	return status
 }
 
 func (s *Server) getNodes(w http.ResponseWriter, r *http.Request) error {
-	return writeJSON(w, map[string]any{"nodes": s.node.Status(r.Context()).Nodes})
+	return writeJSON(w, map[string]any{"nodes": s.status(r.Context()).Nodes})
 }
 
 func (s *Server) postNode(w http.ResponseWriter, r *http.Request) error {

@@ -24,6 +24,7 @@ const lagWait = 2 * time.Second
 
 // subscribeParams are the parameters of GET /v1/subscribe.
 type subscribeParams struct {
+	client  *stream.Client
 	filters topic.Filters
 	start   wire.StartKind
 	value   uint64 // of start
@@ -50,17 +51,13 @@ func (s *Server) getSubscribe(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if r.Method == http.MethodHead { // which asks only for the headers
-		w.Header().Set("Content-Type", "text/event-stream")
-		return nil
+		return eventHeaders(w)
 	}
-	select {
-	case s.streams <- struct{}{}:
-		defer func() { <-s.streams }()
-	default:
-		return problem(http.StatusServiceUnavailable, "too_many_subscriptions",
-			"this node has reached its limit of %d event streams: use another node, or the binary protocol",
-			cap(s.streams))
+	release, err := s.takeStream()
+	if err != nil {
+		return err
 	}
+	defer release()
 	e := &eventStream{
 		server:     s,
 		w:          w,
@@ -82,8 +79,21 @@ func (s *Server) getSubscribe(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// takeStream counts an event stream until release is called, or refuses it.
+func (s *Server) takeStream() (release func(), err error) {
+	select {
+	case s.streams <- struct{}{}:
+		return func() { <-s.streams }, nil
+	default:
+		return nil, problem(http.StatusServiceUnavailable, "too_many_subscriptions",
+			"this node has reached its limit of %d event streams: use another node, or the binary protocol",
+			cap(s.streams))
+	}
+}
+
 func parseSubscribe(r *http.Request, l branch.Lineage) (p subscribeParams, err error) {
 	q := r.URL.Query()
+	p.client = &stream.Client{Protocol: "http", Addr: r.RemoteAddr}
 	if p.filters, err = topic.ParseFilters(q["filter"]); err != nil {
 		return p, problem(http.StatusBadRequest, "bad_filter", "%v", err)
 	}
@@ -173,7 +183,8 @@ func (s *Server) waitStart(ctx context.Context, p subscribeParams) error {
 // openReader opens a reader at the start. If the client resumes and also has a start time, the
 // reader starts at the later one of both.
 func openReader(s *stream.Stream, p subscribeParams, wake func()) (*stream.Reader, error) {
-	o := stream.ReaderOptions{Filters: p.filters, Start: p.start, Value: p.value, Wake: wake}
+	o := stream.ReaderOptions{Filters: p.filters, Start: p.start, Value: p.value, Wake: wake,
+		Client: p.client}
 	if p.notBefore > 0 {
 		timed := o
 		timed.Start, timed.Value = wire.StartTime, p.notBefore

@@ -29,15 +29,17 @@ type TopicRow struct {
 	// Rate is the number of messages per second over the last seconds. It is 0 until it was
 	// measured.
 	Rate     float64 `json:"rate"`
-	Children int     `json:"children"`
+	Children int     `json:"children"` // nodes one segment below
+	Topics   int     `json:"topics"`   // at or below
+	IsTopic  bool    `json:"is_topic"`
 }
 
 // TopicPage is a page of the topic tree.
 type TopicPage struct {
 	Topics []TopicRow `json:"topics"`
 	Total  int        `json:"total"` // rows of all pages
-	// Next is the offset of the next page. It is absent on the last page.
-	Next *int `json:"next,omitempty"`
+	// Next is the parameter "after" of the next page. It is absent on the last page.
+	Next string `json:"next,omitempty"`
 }
 
 func (s *Server) getTopics(w http.ResponseWriter, r *http.Request) error {
@@ -49,8 +51,11 @@ func (s *Server) getTopics(w http.ResponseWriter, r *http.Request) error {
 	if o.Sort == "rate" {
 		o.Weight = func(id topic.ID) float64 { return now.of(id, o.Depth > 0) }
 	}
-	rows, total := s.node.Stream().Table().List(o)
-	page := TopicPage{Topics: make([]TopicRow, len(rows)), Total: total}
+	rows, total, next, err := s.pages.list(s.node.Stream().Table(), o, r.URL.Query().Get("after"))
+	if err != nil {
+		return err
+	}
+	page := TopicPage{Topics: make([]TopicRow, len(rows)), Total: total, Next: next}
 	for i, v := range rows {
 		page.Topics[i] = TopicRow{
 			Topic:    v.Topic,
@@ -59,10 +64,9 @@ func (s *Server) getTopics(w http.ResponseWriter, r *http.Request) error {
 			LastSeq:  v.LastSeq,
 			Rate:     now.of(v.ID, o.Depth > 0),
 			Children: v.Children,
+			Topics:   v.Topics,
+			IsTopic:  v.IsTopic,
 		}
-	}
-	if next := o.Offset + len(rows); len(rows) > 0 && next < total {
-		page.Next = &next
 	}
 	return writeJSON(w, page)
 }
@@ -75,12 +79,11 @@ func parseList(q url.Values) (o topic.ListOptions, err error) {
 	if !slices.Contains(TopicSorts, o.Sort) {
 		return o, badRequest("sort=%q: want %s", o.Sort, strings.Join(TopicSorts, ", "))
 	}
-	depth, offset, limit := uint64(0), uint64(0), uint64(defaultPage)
+	depth, limit := uint64(0), uint64(defaultPage)
 	err = errors.Join(
 		number("depth", q.Get("depth"), 0, topic.MaxSegments, &depth),
-		number("offset", q.Get("offset"), 0, 1<<31, &offset),
 		number("limit", q.Get("limit"), 1, MaxPage, &limit),
 	)
-	o.Depth, o.Offset, o.Limit = int(depth), int(offset), int(limit)
+	o.Depth, o.Limit, o.Contains = int(depth), int(limit), q.Get("contains")
 	return o, err
 }

@@ -68,20 +68,68 @@ func (s *Server) getCheckpoint(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, s.ownDigest(d))
 }
 
+// verifyLine is a line of the answer to a verification with progress: a step that begins, or else
+// the result or an error.
+type verifyLine struct {
+	Step   string        `json:"step,omitempty"`
+	Done   *int          `json:"done,omitempty"` // steps before this one
+	Steps  int           `json:"steps,omitempty"`
+	Result *Verification `json:"result,omitempty"`
+	Error  *Problem      `json:"error,omitempty"`
+}
+
+var verifySteps = []string{
+	"committing a checkpoint",
+	"comparing the state of the nodes",
+	"comparing their files, and waiting for those that are being written",
+}
+
 func (s *Server) getVerify(w http.ResponseWriter, r *http.Request) error {
-	ctx, cancel := context.WithTimeout(r.Context(), s.opts.RequestTimeout)
+	progress, err := flag(r.URL.Query(), "progress")
+	if err != nil {
+		return err
+	}
+	if !progress {
+		v, err := s.verify(r.Context(), func(int) {})
+		if err != nil {
+			return err
+		}
+		return writeJSON(w, v)
+	}
+	w.Header().Set("Content-Type", "application/x-ndjson")
+	send := func(line verifyLine) { // if that fails, the request's context ends
+		_, _ = w.Write(append(appendJSON(nil, line), '\n'))
+		_ = http.NewResponseController(w).Flush()
+	}
+	var last verifyLine
+	last.Result, err = s.verify(r.Context(), func(step int) {
+		send(verifyLine{Step: verifySteps[step], Done: &step, Steps: len(verifySteps)})
+	})
+	if err != nil {
+		last.Error = s.withReason(err)
+	}
+	send(last)
+	return nil
+}
+
+// verify compares all nodes. It calls begin with the index of each of verifySteps.
+func (s *Server) verify(request context.Context, begin func(step int)) (*Verification, error) {
+	ctx, cancel := context.WithTimeout(request, s.opts.RequestTimeout)
 	defer cancel()
+	begin(0)
 	id, err := s.node.Checkpoint(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	begin(1)
 	own, err := s.node.CheckpointDigest(ctx, id)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	v := compare(s.ownDigest(own), s.otherDigests(ctx, id))
-	s.verifyFiles(r.Context(), &v, wantedHistory(s.node.Stream().Machine()))
-	return writeJSON(w, v)
+	begin(2)
+	s.verifyFiles(request, &v, wantedHistory(s.node.Stream().Machine()))
+	return &v, nil
 }
 
 func (s *Server) ownDigest(d fsm.Digest) NodeDigest {

@@ -117,6 +117,7 @@ func streamOptions(c *config.Config) stream.Options {
 			RewriteRate:   int64(c.History.RewriteRate),
 			ScrubInterval: c.History.ScrubInterval.Std(),
 			ScrubRate:     int64(c.History.ScrubRate),
+			WeighReads:    c.Plan.WeighReads,
 		},
 	}
 }
@@ -139,9 +140,18 @@ func httpOptions(o Options, node *cluster.Node, registry prometheus.Gatherer) ht
 		Logger:           o.Logger.Named("http"),
 		Gatherer:         registry,
 		Config:           o.Config.Entries(),
+		Hosts:            httpHosts(&o.Config.Config),
 		Pprof:            o.Config.Config.HTTP.Pprof,
 		MaxSubscriptions: int(o.Config.Config.Limits.EventStreams),
 	}
+}
+
+// httpHosts returns the names under which the node is reached over HTTP.
+func httpHosts(c *config.Config) []string {
+	machine, _ := os.Hostname()
+	http, _, _ := net.SplitHostPort(c.Listen.HTTP)
+	raft, _, _ := net.SplitHostPort(c.Listen.Raft) // see reachable
+	return append([]string{machine, http, raft, c.Cluster.Advertise}, c.HTTP.Hosts...)
 }
 
 // nodeName returns the configured name of the node, or else the host name, or else "".

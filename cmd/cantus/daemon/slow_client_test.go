@@ -44,7 +44,7 @@ func TestSlowClientDoesNotKeepTheLeadership(t *testing.T) {
 	}
 	defer slow.Close()
 	// The server asks for the body when it handles the request, and then waits for it.
-	fmt.Fprint(slow, "POST /v1/producers HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n"+
+	fmt.Fprint(slow, "POST /v1/producers HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n"+
 		"Expect: 100-continue\r\n\r\n")
 	if _, err := slow.Read(make([]byte, 1)); err != nil {
 		t.Fatal(err)

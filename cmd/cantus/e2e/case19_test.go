@@ -88,10 +88,10 @@ func (w *world) pageThrough(n int) {
 	seen := make(map[string]bool, n)
 	var worst time.Duration
 	last, pages := uint64(1<<63), 0
-	for offset := 0; ; pages++ {
+	for after := ""; ; pages++ {
 		began := time.Now()
 		var page httpapi.TopicPage
-		q := url.Values{"sort": {"bytes"}, "limit": {"10000"}, "offset": {fmt.Sprint(offset)}}
+		q := url.Values{"sort": {"bytes"}, "limit": {"10000"}, "after": {after}}
 		w.must(ctl.Get(w.ctx, "/v1/topics?"+q.Encode(), &page))
 		worst = max(worst, time.Since(began))
 		for _, row := range page.Topics {
@@ -101,10 +101,10 @@ func (w *world) pageThrough(n int) {
 			}
 			last, seen[row.Topic] = row.Bytes, true
 		}
-		if page.Next == nil {
+		if page.Next == "" {
 			break
 		}
-		offset = *page.Next
+		after = page.Next
 	}
 	for i := range n {
 		if !seen[manyName(i)] {

@@ -1,12 +1,16 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"time"
 
+	"github.com/cantus-bus/cantus/cluster/report"
 	"github.com/cantus-bus/cantus/internal/wire"
 )
 
@@ -34,7 +38,7 @@ func (s *Server) onLeader(handle handler) handler {
 				"node %s leads, but its HTTP address is not known here: send the request to it",
 				leader.ID)
 		}
-		s.proxy(leader.HTTPAddr).ServeHTTP(w, r)
+		s.proxy("leader", leader.HTTPAddr).ServeHTTP(w, r)
 		return nil
 	}
 }
@@ -60,17 +64,40 @@ func (s *Server) waitLeader(ctx context.Context) (wire.NodeInfo, error) {
 	}
 }
 
-// proxy returns a handler that forwards requests to the node at addr.
-func (s *Server) proxy(addr string) http.Handler {
+// onNode returns a handler that runs handle on the node in the parameter "node", or else here.
+func (s *Server) onNode(handle handler) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		q := r.URL.Query()
+		id, nodes := cmp.Or(q.Get("node"), s.node.NodeID()), s.node.Topology().Nodes
+		if id == s.node.NodeID() {
+			return handle(w, r)
+		}
+		i := slices.IndexFunc(nodes, func(n wire.NodeInfo) bool { return n.ID == id })
+		if i < 0 || r.Header.Get(forwardedHeader) != "" { // another node may have its address now
+			return fmt.Errorf("node %.100s: %w", id, report.ErrNoNode)
+		}
+		if r.Method == http.MethodGet { // a snapshot may take long
+			ctx, cancel := context.WithTimeout(r.Context(), s.opts.RequestTimeout)
+			defer cancel()
+			r = r.WithContext(ctx)
+		}
+		s.proxy("node", nodes[i].HTTPAddr).ServeHTTP(w, r)
+		return nil
+	}
+}
+
+// proxy returns a handler that forwards requests to the "leader" or the "node" at addr.
+func (s *Server) proxy(who, addr string) http.Handler {
 	return &httputil.ReverseProxy{
 		Transport: s.peers.Transport,
 		Rewrite: func(p *httputil.ProxyRequest) {
 			p.SetURL(&url.URL{Scheme: "http", Host: addr})
 			p.Out.Header.Set(forwardedHeader, s.node.NodeID())
+			p.Out.Header.Del("Origin") // Guard has compared it with the name of this node
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
-			writeError(w, problem(http.StatusBadGateway, "leader_unreachable",
-				"the leader at %s does not answer: %v", addr, err))
+			writeError(w, problem(http.StatusBadGateway, who+"_unreachable",
+				"the %s at %s does not answer: %v", who, addr, err))
 		},
 		FlushInterval: 100 * time.Millisecond,
 	}
