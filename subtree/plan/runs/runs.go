@@ -15,7 +15,7 @@ import (
 
 // Item is one or more topics that stay together.
 type Item struct {
-	Topics uint64
+	Topics uint64 // a topic that is read several times counts that often
 	Weight uint64 // of all topics; total weight times total topics of all items must fit in 64 bits
 }
 
