@@ -23,13 +23,13 @@ import (
 
 const (
 	// maxFoundBytes limits the records that a run returns.
-	maxFoundBytes = 16 << 20
-	// If a step reads less than growBytes, the next is stepFactor times as long. A step that would
-	// read more than maxStepBytes is given up for a shorter one.
-	growBytes    = 4 << 20
-	maxStepBytes = 32 << 20
+	maxFoundBytes = 4 << 20
+	// A step back that exceeds one of these limits is given up for one that is stepFactor times
+	// shorter. After one that stays well below both, the next is that much longer.
+	maxStepBytes = 16 << 20
+	maxStepTime  = time.Second
 	stepFactor   = 4
-	// A run makes minSteps or reads minBytes, however slow the machine is.
+	// A run may take maxStepTime longer to make minSteps or to read minBytes.
 	minSteps = 8
 	minBytes = 1 << 20
 )
@@ -93,7 +93,8 @@ func Run(ctx context.Context, s *stream.Stream, q Query, in Range) (Result, erro
 }
 
 func (r *run) isLate(steps int) bool {
-	return (steps >= minSteps || r.Bytes >= minBytes) && time.Now().After(r.end)
+	over := time.Since(r.end)
+	return over > maxStepTime || over > 0 && (steps >= minSteps || r.Bytes >= minBytes)
 }
 
 // forward searches from the beginning of the rest.
@@ -102,7 +103,7 @@ func (r *run) forward(ctx context.Context) error {
 		r.Found, r.bytes = append(r.Found, slices.Clone(rec)), r.bytes+len(rec)
 		r.full = len(r.Found) == r.Limit || r.bytes >= maxFoundBytes
 		return !r.full
-	}, func() bool { return !r.isLate(0) })
+	}, func() bool { return time.Now().Before(r.end) })
 	r.Rest.First = done + 1
 	return err
 }
@@ -118,12 +119,17 @@ func (r *run) back(ctx context.Context) error {
 	if r.full {
 		found.room = 0
 	}
-	done, err := r.scan(ctx, step, found.add, func() bool { return r.Bytes-before < maxStepBytes })
+	began := time.Now()
+	below := func(share uint64) bool {
+		return r.Bytes-before < maxStepBytes/share &&
+			time.Since(began) < maxStepTime/time.Duration(share)
+	}
+	done, err := r.scan(ctx, step, found.add, func() bool { return length == 1 || below(1) })
 	if r.Rest.Step = length; err != nil || done < step.Last {
 		r.Rest.Step = max(1, length/stepFactor)
 		return err
 	}
-	if r.Bytes-before < growBytes {
+	if below(stepFactor + 1) {
 		r.Rest.Step *= stepFactor
 	}
 	slices.Reverse(found.records)

@@ -11,10 +11,13 @@ import (
 	"github.com/cantus-bus/cantus/internal/topic"
 )
 
+// MaxKey is the greatest length of Terms.Key. A payload is parsed once for each element.
+const MaxKey = 16
+
 // Terms are what a message must have to match. An empty term matches every message.
 type Terms struct {
 	Topic string   // a part of the topic
-	Text  string   // a part of the payload, or of the value of a header
+	Text  string   // a part of the payload, or of the key or value of a header
 	Key   []string // a path in the payload, which is JSON. Elements of arrays have numbers
 	// Value is the value at Key: a string without its quotes, or other JSON as it is written there.
 	// So numbers of any size are compared exactly.
@@ -29,7 +32,7 @@ func (t *Terms) match(table *topic.Table, rec record.Record) bool {
 func (t *Terms) hasText(rec record.Record) bool {
 	return bytes.Contains(rec.Payload(), []byte(t.Text)) ||
 		slices.ContainsFunc(rec.Headers(), func(h record.Header) bool {
-			return strings.Contains(h.Value, t.Text)
+			return strings.Contains(h.Key, t.Text) || strings.Contains(h.Value, t.Text)
 		})
 }
 

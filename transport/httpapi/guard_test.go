@@ -14,6 +14,7 @@ func fromBrowser(s *Server, request, host, origin, site string) *httptest.Respon
 	method, path, _ := strings.Cut(request, " ")
 	r, w := httptest.NewRequest(method, path, nil), httptest.NewRecorder()
 	r.Host = host
+	r.Header.Set("User-Agent", "Mozilla/5.0")
 	r.Header.Set("Origin", origin)
 	r.Header.Set("Sec-Fetch-Site", site)
 	s.Handler().ServeHTTP(w, r)
@@ -29,6 +30,10 @@ func TestGuard(t *testing.T) {
 		{post, "LocalHost.:1", "", "", ""},
 		{post, "Broker.example", "http://Broker.example", "", ""},
 		{"GET /", own, "", "cross-site", ""}, // a link to the console
+		{"GET /v1/health/live", "service.example", "", "", ""},
+		{"POST /v1/verify", "10.0.0.1", "http://10.0.0.1", "", ""},
+		{"GET /v1/verify", "10.0.0.1", "", "", "cross_origin"}, // an image, without TLS
+		{"GET /v1/files?past=1", "10.0.0.1", "", "", "cross_origin"},
 		{post, own, "https://evil.example", "cross-site", "cross_origin"},
 		{post, own, "http://127.0.0.1:8080", "same-site", "cross_origin"},
 		{post, own, "http://evil.example", "", "cross_origin"},

@@ -279,6 +279,17 @@ paths:
         "200": {description: "The result, also if there are differences", content: {application/json: {schema: {$ref: "#/components/schemas/Verification"}}, application/x-ndjson: {schema: {$ref: "#/components/schemas/VerifyLine"}}}}
         "4XX": {$ref: "#/components/responses/Refusal"}
         "5XX": {$ref: "#/components/responses/Refusal"}
+    post:
+      operationId: verifyByPost
+      tags: [storage]
+      summary: "The same as GET, for web pages"
+      description: A verification commits a checkpoint. So GET is refused if a browser does not say which page has sent it.
+      parameters:
+        - {name: progress, in: query, schema: {type: boolean, default: false}, description: "Answer with a line for each step as it begins, and a last one with the result or an error"}
+      responses:
+        "200": {description: "The result, also if there are differences", content: {application/json: {schema: {$ref: "#/components/schemas/Verification"}}, application/x-ndjson: {schema: {$ref: "#/components/schemas/VerifyLine"}}}}
+        "4XX": {$ref: "#/components/responses/Refusal"}
+        "5XX": {$ref: "#/components/responses/Refusal"}
   /v1/producers:
     post:
       operationId: openProducer
@@ -405,7 +416,7 @@ paths:
       parameters:
         - {name: filter, in: query, required: true, schema: {type: array, items: {type: string}}, description: "Topics and subtrees (`a/b/**`)"}
         - {name: after, in: query, schema: {type: string}, description: "Only messages after this seq or position, such as `position` of the previous answer"}
-        - {name: limit, in: query, schema: {type: integer, default: 100, minimum: 1, maximum: 1000}, description: "Most messages of the answer. It also ends at about 16 MiB of messages"}
+        - {name: limit, in: query, schema: {type: integer, default: 100, minimum: 1, maximum: 1000}, description: "Most messages of the answer. It also ends at about 4 MiB of messages"}
         - {name: preview, in: query, schema: {type: integer, minimum: 0}, description: "Send only so many bytes of each payload"}
       responses:
         "200": {description: "The messages", content: {application/json: {schema: {$ref: "#/components/schemas/Tail"}}}}
@@ -419,17 +430,17 @@ paths:
       description: |
         A request searches for about 200 ms, and answers with what it has found, which may be nothing. Repeat it
         with `after`, on any node, until `next` is absent. The node keeps nothing between requests. A match has
-        all terms. Upper and lower case differ.
+        all terms. Upper and lower case differ. Messages that retention drops meanwhile are left out.
       parameters:
         - {name: filter, in: query, required: true, schema: {type: array, items: {type: string}}, description: "Topics and subtrees (`a/b/**`)"}
         - {name: from, in: query, schema: {type: string, default: first}, description: "The oldest message to search: `first`, a seq, a position, an RFC 3339 time, or a duration before the newest message such as `-5m`"}
         - {name: to, in: query, schema: {type: string, default: now}, description: "The newest message to search, in the same way"}
         - {name: order, in: query, schema: {type: string, enum: [newest, oldest], default: newest}, description: "Which matches come first"}
         - {name: topic, in: query, schema: {type: string}, description: "The topic has this text"}
-        - {name: text, in: query, schema: {type: string}, description: "The payload or the value of a header has this text"}
-        - {name: key, in: query, schema: {type: string}, description: "The payload is JSON and has this path, such as `items.0.sku`"}
+        - {name: text, in: query, schema: {type: string}, description: "The payload or a header has this text"}
+        - {name: key, in: query, schema: {type: string}, description: "The payload is JSON and has this path of at most 16 parts, such as `items.0.sku`"}
         - {name: value, in: query, schema: {type: string}, description: "The value at `key`: a string without quotes, or other JSON as it is written in the payload"}
-        - {name: limit, in: query, schema: {type: integer, default: 100, minimum: 1, maximum: 1000}, description: "Most messages of the answer. It also ends at about 16 MiB of messages"}
+        - {name: limit, in: query, schema: {type: integer, default: 100, minimum: 1, maximum: 1000}, description: "Most messages of the answer. It also ends at about 4 MiB of messages"}
         - {name: preview, in: query, schema: {type: integer, minimum: 0}, description: "Send only so many bytes of each payload"}
         - {name: after, in: query, schema: {type: string}, description: "`next` of the previous answer. It replaces `from` and `to`"}
       responses:
@@ -1105,7 +1116,7 @@ components:
         first_seq: {type: integer, description: "Oldest seq of the whole search"}
         last_seq: {type: integer, description: "Newest seq of the whole search"}
         left: {type: integer, description: "Number of these seqs that are still to be searched"}
-        scanned_messages: {type: integer, description: "Messages that this request has looked at"}
+        scanned_messages: {type: integer, description: "Messages that this request has looked at. Some are looked at more than once"}
         scanned_bytes: {type: integer}
         next: {type: string, description: "`after` of the next request. Absent at the end"}
     ReaderList:

@@ -10,6 +10,8 @@ import (
 const (
 	// sampleEvery is the time between two samples. Rates are averages over this time.
 	sampleEvery = 5 * time.Second
+	// firstSample is the time between the first two, for which somebody waits.
+	firstSample = time.Second
 	// sampleIdle is the time without a call of get after which sampling stops and its memory is
 	// freed.
 	sampleIdle = time.Minute
@@ -58,7 +60,7 @@ func (r rates) of(id topic.ID, subtree bool) float64 {
 }
 
 // get returns the newest rates. The first call starts the sampling, so there are rates after
-// sampleEvery.
+// firstSample.
 func (r *rateSampler) get() rates {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -77,7 +79,7 @@ func (r *rateSampler) get() rates {
 }
 
 func (r *rateSampler) run() {
-	tick := time.NewTicker(sampleEvery)
+	tick := time.NewTicker(firstSample)
 	defer tick.Stop()
 	for {
 		select {
@@ -85,6 +87,7 @@ func (r *rateSampler) run() {
 			if r.sample(now) {
 				return
 			}
+			tick.Reset(sampleEvery)
 		case <-r.quit:
 			return
 		}

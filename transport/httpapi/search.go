@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/cantus-bus/cantus/cluster/search"
 	"github.com/cantus-bus/cantus/cluster/stream"
 	"github.com/cantus-bus/cantus/internal/branch"
@@ -19,10 +21,13 @@ import (
 )
 
 const (
-	maxFound    = 1000 // messages in an answer
-	maxSearches = 8    // requests that search at the same time. Others wait
-	searchTime  = 200 * time.Millisecond
-	tailTime    = 50 * time.Millisecond
+	maxFound   = 1000 // messages in an answer
+	searchTime = 200 * time.Millisecond
+	// A tail looks for its first messages for firstTailTime. Later it counts for tailTime.
+	firstTailTime = 2 * time.Second
+	tailTime      = 50 * time.Millisecond
+	// maxSearches is the number of searches that run at the same time, and that of tails.
+	maxSearches = 4
 )
 
 // SearchPage is a part of the result of a search.
@@ -73,15 +78,25 @@ func (s *Server) parseSearch(q url.Values) (r searchRequest, err error) {
 	return r, err
 }
 
-// search waits for its turn and makes one run. It returns the matches as events.
+// inTurns returns a handler that serves maxSearches requests at a time, and lets others wait. A
+// turn includes writing the answer, so slow clients cannot fill the memory with answers.
+func (s *Server) inTurns(turns *semaphore.Weighted, handle handler) handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		ctx, cancel := context.WithTimeout(r.Context(), s.opts.RequestTimeout)
+		defer cancel()
+		if turns.Acquire(ctx, 1) != nil {
+			return problem(http.StatusServiceUnavailable, "busy",
+				"this node has been busy with other such requests for %v: try again, or use another one",
+				s.opts.RequestTimeout)
+		}
+		defer turns.Release(1)
+		return handle(w, r)
+	}
+}
+
+// search makes one run. It returns the matches as events.
 func (s *Server) search(ctx context.Context, r searchRequest,
 	in search.Range) ([]*Event, search.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.opts.RequestTimeout)
-	defer cancel()
-	if err := s.searches.Acquire(ctx, 1); err != nil {
-		return nil, search.Result{}, err
-	}
-	defer s.searches.Release(1)
 	result, err := search.Run(ctx, s.node.Stream(), r.Query, in)
 	events := make([]*Event, len(result.Found))
 	for i, rec := range result.Found {
@@ -104,6 +119,9 @@ func (s *Server) getTail(w http.ResponseWriter, r *http.Request) error {
 	head = max(head, after) // another node may have been ahead
 	everything := req.Filters.Everything()
 	req.Newest, req.Count, req.Time = true, q.Has("after") && !everything, tailTime
+	if !q.Has("after") {
+		req.Time = firstTailTime
+	}
 	events, found, err := s.search(r.Context(), req, search.Range{First: after + 1, Last: head})
 	if err != nil {
 		return err
@@ -154,7 +172,9 @@ func (r *searchRequest) parseTerms(q url.Values) error {
 	}
 	r.Terms = search.Terms{Topic: q.Get("topic"), Text: q.Get("text")}
 	if key := q.Get("key"); key != "" {
-		r.Terms.Key = strings.Split(key, ".")
+		if r.Terms.Key = strings.Split(key, "."); len(r.Terms.Key) > search.MaxKey {
+			return badRequest("key has %d parts: want at most %d", len(r.Terms.Key), search.MaxKey)
+		}
 	}
 	if q.Has("value") {
 		if r.Terms.Value = new(q.Get("value")); r.Terms.Key == nil {
@@ -223,11 +243,16 @@ func (s *Server) searchBound(r searchRequest, name, text string) (seq uint64, er
 	if err != nil {
 		return 0, badRequest("%s: %v", name, err)
 	}
-	before := uint64(0)
-	if name == "to" && kind != wire.StartFirst {
-		if before = 1; kind == wire.StartTime {
-			value++
-		}
+	before := uint64(1) // "to" ends before a reader that starts a nanosecond later
+	switch {
+	case name == "from" || kind == wire.StartFirst:
+		before = 0
+	case kind == wire.StartTime:
+		value++
+	case kind == wire.StartAgo && value > 0:
+		value--
+	default:
+		kind = wire.StartNow
 	}
 	reader, err := s.node.Stream().OpenReader(stream.ReaderOptions{Filters: r.Filters, Start: kind,
 		Value: value})

@@ -41,6 +41,8 @@ func TestSearch(t *testing.T) {
 		"filter=**&key=n&value=1&to=99":                    "[1] in 1 to 12",
 		"filter=**&key=m":                                  "[] in 1 to 12",
 		"filter=**&from=now":                               "[] in 13 to 12",
+		"filter=**&from=-2ns&to=-1ns":                      "[11 10] in 10 to 11",
+		"filter=**&from=-0s&to=-0s":                        "[12] in 12 to 12",
 		"filter=**&to=first":                               "[1] in 1 to 1",
 		fmt.Sprint("filter=**&from=", acks[9].Position):    "[12 11 10] in 10 to 12",
 		"filter=**&from=" + timeOf(3) + "&to=" + timeOf(5): "[5 4 3] in 3 to 5",
@@ -61,6 +63,7 @@ func TestSearch(t *testing.T) {
 	for query, status := range map[string]int{
 		"order=up": 400, "value=1": 400, "from=soon": 400, "limit=0": 400, "after=x": 400,
 		"after=5~0~0~5~1": 400, "after=5~1~1~6~1": 400, "after=99~1~1~99~1": 503,
+		"key=" + strings.Repeat("a.", 16): 400,
 	} {
 		callJSON(t, "GET", ts.URL+"/v1/search?filter=**&"+query, "", status, &errorBody{})
 	}
@@ -100,6 +103,11 @@ func TestPreviewsAndBinaryHeaders(t *testing.T) {
 		if !strings.Contains(body, want) {
 			t.Errorf("%s lacks %s", body, want)
 		}
+	}
+	var page SearchPage
+	callJSON(t, "GET", ts.URL+"/v1/search?filter=a&text=x", "", 200, &page)
+	if got := fmt.Sprint(seqsOf(page.Messages)); got != "[3]" {
+		t.Errorf("a search for the value of a header finds %s", got)
 	}
 	callJSON(t, "POST", ts.URL+"/v1/publish",
 		`{"topic":"a","payload":"","headers":{"k":""},"headers_base64":{"k":""}}`, 400, &errorBody{})

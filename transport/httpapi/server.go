@@ -106,8 +106,8 @@ type Server struct {
 	// streams holds one token per open event stream. Its capacity is the limit.
 	streams chan struct{}
 	// uploads has the bytes of the bodies that publishes hold in memory. See upload.
-	uploads  *semaphore.Weighted
-	searches *semaphore.Weighted // see maxSearches
+	uploads         *semaphore.Weighted
+	searches, tails *semaphore.Weighted // see inTurns
 
 	charts    charts.Recorder
 	recording sync.WaitGroup // the goroutine that fills charts
@@ -132,6 +132,7 @@ func NewServer(o Options) *Server {
 		}},
 		streams:  make(chan struct{}, o.MaxSubscriptions),
 		uploads:  semaphore.NewWeighted(maxUploads),
+		tails:    semaphore.NewWeighted(maxSearches),
 		searches: semaphore.NewWeighted(maxSearches),
 	}
 	s.stopped, s.stop = context.WithCancel(context.Background())

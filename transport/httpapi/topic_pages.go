@@ -2,7 +2,9 @@ package httpapi
 
 import (
 	"crypto/rand"
+	"fmt"
 	"net/http"
+	"strings"
 	"sync"
 
 	"github.com/cantus-bus/cantus/internal/topic"
@@ -28,24 +30,19 @@ type topicPages struct {
 
 // shownRows are the rows of one page, and of the pages before it. They never change.
 type shownRows struct {
-	list   listKey
+	list   string // what all its pages have in common
 	ids    []topic.ID
 	before string // cursor of this page; "" for the first
 }
 
-// listKey is what all pages of a list have in common.
-type listKey struct {
-	filter         topic.Filter
-	depth          int
-	sort, contains string
-}
-
-func (s *shownRows) size() int { return 256 + 4*len(s.ids) + len(s.list.contains) }
+func (s *shownRows) size() int { return 256 + 4*len(s.ids) + len(s.list) }
 
 // list returns the page after a cursor, the rows of all pages, and the next cursor if there is one.
 func (p *topicPages) list(t *topic.Table, o topic.ListOptions,
 	after string) (rows []topic.Volume, total int, next string, err error) {
-	key := listKey{o.Filter, o.Depth, o.Sort, o.Contains}
+	// The texts of o and after are parts of a request, which they would keep in memory.
+	key := fmt.Sprintf("%s %d %v//%s", o.Sort, o.Depth, o.Filter, o.Contains)
+	after = strings.Clone(after)
 	switch {
 	case after == "":
 	case o.Sort == topic.SortName:
@@ -70,7 +67,7 @@ func (p *topicPages) list(t *topic.Table, o topic.ListOptions,
 }
 
 // shown returns a function that reports whether a row was on a page before the cursor.
-func (p *topicPages) shown(list listKey, cursor string, nodes int) (func(topic.ID) bool, error) {
+func (p *topicPages) shown(list, cursor string, nodes int) (func(topic.ID) bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	bits := make([]uint64, nodes/64+1)

@@ -63,7 +63,7 @@ func TestCursorsAreBounded(t *testing.T) {
 	for range maxCursorBytes / MaxPage {
 		pages.remember(large)
 	}
-	_, err := pages.shown(listKey{}, first, 1)
+	_, err := pages.shown("", first, 1)
 	if kept := len(pages.mu.byCursor) * large.size(); err == nil || kept > maxCursorBytes {
 		t.Errorf("the cursors have %d bytes, and the first gives the error %v", kept, err)
 	}

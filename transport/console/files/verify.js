@@ -1,5 +1,5 @@
 // Compares the state and the files of all nodes, and shows how far that has come.
-import {callLines, get} from './api.js';
+import {callLines, change} from './api.js';
 import {h, render} from './dom.js';
 import {count, plural, visible} from './format.js';
 import {nodeName} from './live.js';
@@ -7,7 +7,7 @@ import {exportButtons} from './share.js';
 import {curlLine, failure} from './view.js';
 import {button, note, panel} from './widgets.js';
 
-const request = {...get('v1/verify', {progress: true}), limit_ms: 600_000};
+const request = {...change('POST', 'v1/verify', undefined, {progress: true}), limit_ms: 600_000};
 
 /** verifyPanel returns a panel that verifies the cluster on a click. */
 export function verifyPanel(signal) {
