@@ -75,8 +75,8 @@ func (s stage) testCluster(t *testing.T) {
 	row := func(id string) string { return fmt.Sprintf("[data-key='%s']", id) }
 	p := s.open(t, home.url("/#/nodes"))
 	p.click(row(homeID), "Make leader")
-	p.agree("hands the leadership to", "Transfer", "leads, in term")
-	equal(t, "the leader", home.status().Leader, homeID)
+	p.agree("hands the leadership to", "Transfer", "leads")
+	must.Eventually(t, "the new leader", func() bool { return home.status().Leader == homeID })
 
 	p.visit("#/storage?node=" + peerID)
 	p.click("#page", "Take a snapshot")
@@ -121,6 +121,12 @@ func (s stage) addNode(p page, home *node) {
 	})
 	p.click("#page", "Add a node")
 	p.enter("id", id)
+	p.enter("raft_addr", "no port")
+	p.quiet()
+	p.click("dialog footer", "Add")
+	p.sees("dialog [role=status]", "want host:port")
+	p.Complaints() // of the refusal
+	p.counts("dialog fieldset:enabled", 1)
 	p.enter("raft_addr", d.raft)
 	p.sees("dialog", "has 3 voters, and can lose 1 node")
 	p.enter("role", "replica")

@@ -32,7 +32,7 @@ export const uncertain = error =>
  */
 export function ask({title, verb, danger, fields, plan, preview, done}, signal) {
   const [words, outcome, foot] = [h('div.stack'), h('div', {role: 'status'}), h('footer')];
-  let planned, planning, state = 'asking'; // then 'working', then 'ended'
+  let planned, planning, state = 'asking'; // then 'working', then 'ended' or 'refused'
   const draw = () => {
     const label = state === 'working' ? 'Working…' : planned || !preview ? verb : 'Preview';
     render(words, planned?.say.filter(Boolean).map(p => p instanceof Node ? p.cloneNode(true) :
@@ -46,7 +46,7 @@ export function ask({title, verb, danger, fields, plan, preview, done}, signal) 
   const replan = async run => {
     planning?.abort();
     const mine = AbortSignal.any([signal, (planning = new AbortController()).signal]);
-    planned = null;
+    [state, planned] = ['asking', null];
     render(outcome);
     try {
       if (run) planned = await plan(values(body), mine);
@@ -56,12 +56,16 @@ export function ask({title, verb, danger, fields, plan, preview, done}, signal) 
     draw();
   };
   const submit = async () => {
-    if (state !== 'asking') return;
+    if (state === 'working' || state === 'ended') return;
     if (!planned) return replan(true);
     [state, inputs.disabled] = ['working', true];
     draw();
-    const result = await call(planned.request).then(a => note('good', done(a)), failed);
-    state = 'ended';
+    const result = await call(planned.request).then(a => note('good', done(a)), error => {
+      if (fields && !uncertain(error)) [state, planned] = ['refused', null];
+      return failed(error);
+    });
+    if (state === 'refused') inputs.disabled = false; // a mistake in a field can be corrected
+    else state = 'ended';
     if (!dialog.open) return toast(result.textContent);
     render(outcome, result);
     draw();

@@ -57,11 +57,18 @@ export const day = when => wall(when).slice(0, 10);
 /** time formats date and time: 2026-01-31 12:00:08 UTC. */
 export const time = when => when ? `${day(when)} ${clock(when)}${utc ? ' UTC' : ''}` : missing;
 
-/** zoned turns a date and time without a zone, read in the chosen one, into RFC 3339. */
-export function zoned(text) {
-  if (!/^\d{4}-\d\d-\d\d[ T]\d\d:\d\d(:\d\d(\.\d+)?)?$/.test(text)) return text;
+/** place turns a seq or a time as the console shows it into what the API takes. */
+export function place(text) {
+  const [, bare, zone] = text.trim().match(/^(.*?)( UTC)?$/s);
+  return /^\d{1,3}(,\d{3})+$/.test(bare) ? bare.replaceAll(',', '') :
+    zoned(bare, utc || zone) ?? text.trim();
+}
+
+// zoned turns a date and time without a zone into RFC 3339, and any other text into null.
+function zoned(text, utc) {
+  if (!/^\d{4}-\d\d-\d\d[ T]\d\d:\d\d(:\d\d(\.\d+)?)?$/.test(text)) return null;
   const date = new Date(text.replace(' ', 'T') + (utc ? 'Z' : ''));
-  return isNaN(date) ? text : date.toISOString();
+  return isNaN(date) ? null : date.toISOString();
 }
 
 /** unseen matches the characters that cannot be seen, or that change the order of others. */

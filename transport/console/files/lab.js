@@ -4,6 +4,7 @@
 //   ask(route, params, signal)       the answer of a route below /v1/lab, such as '' or 'cells'
 //   footer(route, params, ...tools)  the foot of a panel
 //   refresh(signal)                  makes a node copy its volumes again
+//   topics                           optional: how many the node has now
 //   isStatic                         true if there is no server
 import {keepDrawn} from './chart.js';
 import {h, onRedraw, render} from './dom.js';
@@ -34,7 +35,7 @@ export async function showLab(element, source, params, signal) {
   const restart = () => {
     if (both.aborted) return;
     own.abort();
-    showLab(element, source, route().params, signal);
+    showLab(element, {...source, topics: 0}, route().params, signal); // renews a copy only once
   };
   const page = h('div.stack.lab', head(), empty('Sorting the topics…',
     'A million of them take a few seconds.'));
@@ -48,6 +49,7 @@ export async function showLab(element, source, params, signal) {
       restart();
     }, 'quiet')));
   }
+  if (source.topics > 2 * overview.topics) return source.refresh(both).then(restart, restart);
   const lab = new Model(source, overview, params, both, {onstale: restart});
   page.replaceChildren(head(sourceTools(lab, restart, both)));
   if (overview.topics > 0) return fill(page, lab, both);

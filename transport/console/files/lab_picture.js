@@ -107,8 +107,10 @@ function lane(lab, side, tip, signal) {
       render(menu, lab.algorithms().map(name => h('option', name)));
       menu.value = algorithm;
       render(words, about[algorithm]);
-      render(figures, row && !error && [h('b', factor(row.amplification)), ' read, ',
-        h('b', count(row.stores)), row.stores === 1 ? ' store in all' : ' stores in all']);
+      render(figures, row && !error && [h('b', factor(row.amplification)),
+        algorithm === 'lens' ? ' unweighted, ' : ' read, ',
+        h('b', count(row.stores)), row.stores === 1 ? ' store' : ' stores',
+        algorithm !== 'lens' && ' in all']);
       render(problem, error && note('warn', visible(error.message)));
       icicle.ariaLabel = `The topic tree, coloured by the stores of ${algorithm}. ` +
         'The table “Parts of the picture” has the same.';

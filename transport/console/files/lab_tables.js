@@ -35,6 +35,8 @@ export function figures(lab) {
       figure('Churn a day', churn),
       figure('Time to plan', r => duration(Math.round(r.plan_ms * 10) / 10)),
     ], rows, {label: 'Figures', current: r => isShown(lab, r.algorithm)}),
+    h('p.lab-remark', '“optimum” is the best with equal budgets, as adaptive-even has them. The ',
+      'yardstick of adaptive is “optimum-shared”.'),
     h('p.lab-remark', 'Amplification is the bytes read for each byte wanted, if every topic is ',
       'read once; “with subtrees” adds a read of every subtree. Fan-in is the number of stores ',
       'that a read of a subtree merges. Churn is the share of bytes that change their store from ',

@@ -30,7 +30,8 @@ export const transferLeader = (node, signal) => ask({
       'is lost.', !node.healthy && note('warn', 'That node is not healthy, so this may fail.')],
     request: change('POST', 'v1/leader/transfer', {to: node.id}),
   }),
-  done: r => `Node ${nodeName(r.leader)} leads, in term ${r.term}.`,
+  done: r => r.leader === node.id ? `Node ${nodeName(r.leader)} leads, in term ${r.term}.` :
+    'The leadership is handed over. The list shows who leads.', // the node has not heard it yet
 }, signal);
 
 /** removeNode removes a member. */

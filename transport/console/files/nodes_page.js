@@ -17,7 +17,8 @@ export function show(root, params, signal) {
   }, signal);
   const summary = statusView({
     title: 'Status', rows: s => s.summary,
-    show: s => h('div.pad', facts(s.summary.map(line => [line.name, visible(line.text)]))),
+    show: s => h('div.pad', facts(s.summary.map(line =>
+      [line.name, visible(line.text).replace('problems below', 'problems above')]))),
   }, signal);
   root.append(heading('Nodes', `As node ${nodeName(live.status.node_id)} sees them.`),
     nodes.element, summary.element);
@@ -35,7 +36,7 @@ const columns = signal => [
   column('Seq', n => known(n, count(n.applied_seq)), 'number'),
   column('Lag', n => known(n, lines(`${count(n.lag_entries)} entries`, n.role !== 'leader' &&
     n.last_contact_ms >= 0 && `heard ${duration(n.last_contact_ms)} ago`)), 'number'),
-  column('Disk', n => lines(bytes(n.history_bytes),
+  column('Disk', n => lines(bytes(n.history_bytes ?? (n.disk_free_bytes && 0)),
     n.disk_free_bytes != null && `${bytes(n.disk_free_bytes)} free`), 'number'),
   column('Version', n => h('div.version', visible(n.version))),
   column(null, n => [

@@ -35,9 +35,12 @@ function summary(s) {
   const tolerance = s.summary.find(line => line.name === 'can lose')?.text;
   const nodes = s.nodes.slice(0, 7).map(n =>
     h('a', {href: '#/nodes'}, showHealth(n, `${nodeName(n.id)}: ${n.health}`)));
+  const left = s.nodes.some(n => n.id === s.node_id && n.role === 'left');
+  const [title, about] = live.down ? ['The health of the cluster is unknown'] :
+    left ? ['This node has left the cluster', 'Open the console of another node.'] :
+    [titles[s.state], `It can lose ${tolerance}.`];
   return [
-    heading(live.down ? 'The health of the cluster is unknown' : titles[s.state],
-      !live.down && `It can lose ${tolerance}.`, h('div.row.members', nodes)),
+    heading(title, about, h('div.row.members', nodes)),
     h('div.panel', stats([
       ['Messages kept', count(s.applied_seq && s.applied_seq - s.first_seq + 1),
         s.applied_seq ? `up to seq ${count(s.applied_seq)}` : 'none published yet'],

@@ -61,9 +61,9 @@ async function publish(request) {
       h('a', {href: link('/messages', {seq})}, `seq ${count(seq)}`), '.');
   } catch (error) {
     if (!uncertain(error)) return failure(error);
-    return note('warn', `It is not known whether the message was published. ${error.message} `,
+    return note('warn', 'It is not known whether the message was published. ',
       h('a', {href: link('/messages', {filter: sent.body.topic})}, 'Look at its topic'),
-      ' before you publish it again.');
+      ` before you publish it again. (${error.message})`);
   }
 }
 

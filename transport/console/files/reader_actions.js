@@ -1,7 +1,7 @@
 // The actions on processors and groups.
 import {call, change} from './api.js';
 import {ask} from './dialog.js';
-import {count, plural, visible, zoned} from './format.js';
+import {count, place, plural, visible} from './format.js';
 import {toast} from './share.js';
 import {facts, input, name} from './widgets.js';
 
@@ -14,14 +14,14 @@ export const groupPath = name => `v1/groups/${encodeURIComponent(name)}`;
 function rewind(what, seq, path, effects, signal) {
   const plan = async (values, signal) => {
     const request = body => change('POST', `${path}/rewind`, body);
-    const dry = await call(request({to: zoned(values.to), dry_run: true}), signal);
-    const place = p => [`seq ${count(p.seq)} `, name(`(${p.position})`)];
+    const dry = await call(request({to: place(values.to), dry_run: true}), signal);
+    const at = p => [`seq ${count(p.seq)} `, name(`(${p.position})`)];
     const step = dry.new.seq - dry.old.seq;
     const moves = step === 0 ? 'The position stays.' :
       `It goes ${step < 0 ? 'back' : 'ahead'} by ${plural(Math.abs(step), 'message')}. ` +
       `Those that match are ${step < 0 ? 'handled again' : 'never handled'}.`;
     return {
-      say: [facts([['Old position', place(dry.old)], ['New position', place(dry.new)]]),
+      say: [facts([['Old position', at(dry.old)], ['New position', at(dry.new)]]),
         `${moves} ${effects(dry)}`],
       request: request({to: dry.new.position, epoch: dry.old.epoch}),
     };

@@ -1,7 +1,7 @@
 // Searches a part of the stream, in short requests that the user can stop at any time.
 import {call, get} from './api.js';
 import {h} from './dom.js';
-import {bytes, count, percent, plural, zoned} from './format.js';
+import {bytes, count, percent, place, plural} from './format.js';
 import {inspector} from './inspector.js';
 import {messageTable, previewBytes} from './message_table.js';
 import {param, remember} from './url.js';
@@ -66,7 +66,7 @@ function searchForm(submit) {
 function begin(running) {
   const query = {
     ...Object.fromEntries(inputs.map(([name]) => [name, param(name)])),
-    filter: param('filter', '**'), from: zoned(param('from')), to: zoned(param('to')),
+    filter: param('filter', '**'), from: place(param('from')), to: place(param('to')),
     order: param('order', 'newest'), preview: previewBytes,
   };
   return {query, running, messages: [], earlier: 0, scanned: 0, scannedBytes: 0};

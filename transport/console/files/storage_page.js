@@ -56,8 +56,8 @@ function snapshot(signal) {
   ask({
     title: `Take a snapshot of ${node}?`, verb: 'Take snapshot',
     plan: () => ({
-      say: [`Node ${node} writes its history up to seq ${count(live.status.applied_seq)} or ` +
-        'later, saves its state, and shortens its log. Publishes go on. No message is dropped.'],
+      say: [`Node ${node} saves its state at seq ${count(live.status.applied_seq)} or later, and ` +
+        'shortens its log. Publishes go on. No message is dropped.'],
       request: {...request, limit_ms: 600_000},
     }),
     done: s => `The snapshot has all messages up to seq ${count(s.seq)}.`,

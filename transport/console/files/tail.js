@@ -46,7 +46,7 @@ export function tailView({cap, open, controls, brief}, signal) {
   const show = tail => {
     render(tools, showState(tail, paused),
       button(paused ? 'Resume' : 'Pause', () => pause(!paused), '', {'aria-keyshortcuts': 'p'}));
-    return tail.rows.length === 0 ? nothing() :
+    return tail.rows.length === 0 ? nothing(tail) :
       messageTable(brief ? messagesOf(tail) : tail.rows, open, brief);
   };
   const list = view({title: 'Live tail', tools, controls, request, fetch, show, rows: messagesOf},
@@ -58,6 +58,7 @@ export function tailView({cap, open, controls, brief}, signal) {
     if (event.target.closest('tbody')) pause(true);
   }
   onLive('head', soon, signal);
+  onLive('down', () => tail.head = undefined, signal); // another stream may have the same head
   const restart = () => {
     [tail, paused] = [fresh(), false];
     list.load();
@@ -75,6 +76,7 @@ function extend(tail, {messages, seq, position, skipped, skipped_more}, cap) {
   let kept = 0;
   return {
     seq, position,
+    unseen: tail.position ? tail.unseen : skipped_more, // older messages that may match
     rows: [...messages.toReversed(), ...gaps, ...tail.rows]
       .filter(row => row.gap ? kept <= cap : ++kept <= cap).slice(0, 2 * cap),
     skipped: tail.skipped + (gaps.length && skipped),
@@ -94,5 +96,10 @@ const showState = ({skipped, more, seq}, paused) => [
     badge('live', 'accent'),
 ];
 
-const nothing = () => empty('Listening', 'Messages appear here as they arrive. Publish one, ',
-  'or run ', h('code', 'cantus replay'), ' for a recorded stream.');
+const nothing = ({unseen}) => unseen ?
+  empty('Listening', 'No recent message matches. ',
+    h('a', {href: link('/search', {filter: filtersOf()})}, 'Search the older ones'), '.') :
+  filtersOf() === '**' ?
+  empty('Listening', 'Messages appear here as they arrive. Publish one, or run ',
+    h('code', 'cantus replay'), ' for a recorded stream.') :
+  empty('Listening', 'No message matches yet. A subtree ends with /**, as in shop/**.');
