@@ -17,8 +17,8 @@ export function modal(title, content, signal) {
 }
 
 /** uncertain reports whether a request that has failed with this error may have had its effect. */
-export const uncertain = error =>
-  ['no_answer', 'unknown', 'timeout', 'node_unreachable', 'internal'].includes(error.code);
+export const uncertain = error => ['no_answer', 'unknown', 'timeout', 'node_unreachable',
+  'leader_unreachable', 'internal'].includes(error.code);
 
 /**
  * ask says what an action will do, and does it if the user agrees. Its options are:
