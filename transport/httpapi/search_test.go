@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"strings"
 	"testing"
+	"time"
 )
 
 func seqsOf(events []*Event) (seqs []uint64) {
@@ -111,4 +112,18 @@ func TestPreviewsAndBinaryHeaders(t *testing.T) {
 	}
 	callJSON(t, "POST", ts.URL+"/v1/publish",
 		`{"topic":"a","payload":"","headers":{"k":""},"headers_base64":{"k":""}}`, 400, &errorBody{})
+}
+
+// TestSearchesTakeTurns checks that searches which use all turns keep out other searches, but no
+// tail.
+func TestSearchesTakeTurns(t *testing.T) {
+	s, ts := serve(t, newFakeNode(t, "a"), func(o *Options) { o.RequestTimeout = time.Second / 2 })
+	s.searches.TryAcquire(maxSearches)
+	var e errorBody
+	if callJSON(t, "GET", ts.URL+"/v1/search?filter=a", "", 503, &e); e.Error.Code != "busy" {
+		t.Errorf("%+v", e.Error)
+	}
+	for range maxSearches + 1 {
+		callJSON(t, "GET", ts.URL+"/v1/tail?filter=a", "", 200, &Tail{})
+	}
 }
