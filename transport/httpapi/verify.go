@@ -84,7 +84,7 @@ var verifySteps = []string{
 	"comparing their files, and waiting for those that are being written",
 }
 
-func (s *Server) getVerify(w http.ResponseWriter, r *http.Request) error {
+func (s *Server) serveVerify(w http.ResponseWriter, r *http.Request) error {
 	progress, err := flag(r.URL.Query(), "progress")
 	if err != nil {
 		return err
