@@ -18,9 +18,9 @@ func TestLeaderChangesUnderLoad(t *testing.T) {
 	r := newRig(t, fake.Options{Nodes: 3})
 	p := r.producer(client.ProducerOptions{BatchBytes: 1 << 10})
 	stop := make(chan struct{})
-	var wg sync.WaitGroup
+	var publishing, reading sync.WaitGroup
 	published := 0
-	wg.Go(func() { published = r.publishUntil(stop, p) })
+	publishing.Go(func() { published = r.publishUntil(stop, p) })
 	const readers = 3
 	// a reader takes the next token only after it has advanced
 	var advance [readers]chan struct{}
@@ -28,7 +28,7 @@ func TestLeaderChangesUnderLoad(t *testing.T) {
 	for i := range readers {
 		advance[i] = make(chan struct{})
 		s := r.subscribe(client.SubscribeOptions{Filters: []string{"**"}, Node: fake.Addr(i)})
-		wg.Go(func() {
+		reading.Go(func() {
 			for range advance[i] {
 				got[i] += r.advance(s, got[i], 10)
 			}
@@ -45,11 +45,12 @@ func TestLeaderChangesUnderLoad(t *testing.T) {
 			advance[i] <- struct{}{}
 		}
 	}
-	close(stop)
 	for i := range readers {
 		close(advance[i])
 	}
-	wg.Wait()
+	reading.Wait() // their last messages may not be published yet
+	close(stop)
+	publishing.Wait()
 	r.must(p.Close(r.ctx))
 	r.wantStream(published)
 	for i, n := range got {
