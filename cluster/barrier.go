@@ -115,7 +115,10 @@ func (n *Node) handleAsk(q ask.Question) ask.Answer {
 	}
 	a := n.ownStatus()
 	a.Code = code
-	if q.Op == ask.Reads {
+	switch q.Op {
+	case ask.Status:
+		a.History = n.stream.HistoryStatus().Size()
+	case ask.Reads:
 		a.Reads = n.stream.ReadCounts()
 	}
 	return a

@@ -34,9 +34,6 @@ func (n *Node) ownStatus() ask.Answer {
 	if t := n.raft.LastContact(); !t.IsZero() {
 		a.ContactMS = time.Since(t).Milliseconds()
 	}
-	if h := n.stream.HistoryStatus(); h != nil {
-		a.History = h.Bytes
-	}
 	if a.Leader {
 		a.ContactMS = 0
 	}

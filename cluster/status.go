@@ -20,7 +20,8 @@ func (n *Node) Status(ctx context.Context) report.Status {
 	ctx, cancel := context.WithTimeout(ctx, ask.Timeout)
 	defer cancel()
 	answers, failed := n.asker.Statuses(ctx, n.aliveIDs())
-	own := n.ownStatus()
+	own, history := n.ownStatus(), n.stream.HistoryStatus()
+	own.History = history.Size()
 	answers[n.NodeID()] = own
 	s := report.Status{
 		ClusterID:      n.ClusterID(),
@@ -33,7 +34,7 @@ func (n *Node) Status(ctx context.Context) report.Status {
 		AppliedSeq:     own.Seq,
 		ClusterVersion: n.stream.Machine().ClusterVersion(),
 		Topics:         n.stream.Table().Topics(),
-		History:        n.stream.HistoryStatus(),
+		History:        history,
 		CatchUp:        n.catchup.status(),
 		Aside:          n.asideStatus(),
 		LogFirstIndex:  n.raft.logFirst(),

@@ -57,7 +57,7 @@ type Answer struct {
 	ContactMS int64    `json:"m"` // time since the last contact with the leader; -1 means never
 	DiskLow   bool     `json:"d,omitempty"`
 	DiskFree  int64    `json:"df,omitempty"` // in bytes; 0 if it is not known
-	History   int64    `json:"hb,omitempty"` // bytes of the files of history
+	History   int64    `json:"hb,omitempty"` // bytes on disk; only for the question Status
 	Problem   string   `json:"p,omitempty"`  // "" if the node is healthy
 	// Clock is the time of the node's clock in Unix nanoseconds. Older versions do not send it.
 	Clock int64 `json:"w,omitempty"`

@@ -41,6 +41,14 @@ type HistoryStatus struct {
 	Problem string   `json:"problem,omitempty"`
 }
 
+// Size returns the bytes of the files, or 0 if s is nil.
+func (s *HistoryStatus) Size() int64 {
+	if s == nil {
+		return 0
+	}
+	return s.Bytes
+}
+
 // PartitionStores says how one partition is split into stores in one generation.
 type PartitionStores struct {
 	Partition   string        `json:"partition"`

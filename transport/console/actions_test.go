@@ -87,6 +87,10 @@ func (s stage) testCluster(t *testing.T) {
 	home.has("/v1/plan?partition=shop/paris", `"generation":`)
 	p.click("#page", "Verify")
 	p.sees("#page", "The state of 3 nodes is equal at seq 30,000")
+	must.Eventually(t, "the disks of all nodes", func() bool {
+		return !slices.ContainsFunc(home.status().Nodes,
+			func(n report.NodeStatus) bool { return n.HistoryBytes == 0 || n.DiskFreeBytes == 0 })
+	})
 
 	p.visit("#/nodes")
 	peer.process.End(syscall.SIGKILL)
