@@ -9,6 +9,7 @@
 package search
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -110,10 +111,7 @@ func (r *run) forward(ctx context.Context) error {
 
 // back searches one step at the end of the rest.
 func (r *run) back(ctx context.Context) error {
-	length := min(max(r.Rest.Step, 1), r.Rest.Len())
-	if r.Rest.Step == 0 {
-		length = min(uint64(r.Limit), r.Rest.Len())
-	}
+	length := min(cmp.Or(r.Rest.Step, uint64(r.Limit)), r.Rest.Len())
 	step, before := Range{First: r.Rest.Last + 1 - length, Last: r.Rest.Last}, r.Bytes
 	found := newest{room: r.Limit - len(r.Found), roomBytes: maxFoundBytes - r.bytes}
 	if r.full {

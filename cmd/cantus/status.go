@@ -51,7 +51,7 @@ func (a *app) printStatus(c clusterStatus) error {
 		return a.Object(c)
 	}
 	s := c.Status
-	s.Describe(cmp.Or(s.Time, time.Now())) // older nodes do not, and do not send their time
+	s.Describe(cmp.Or(s.Time, time.Now())) // older nodes send neither the texts nor their time
 	fields := [][2]string{{"answered by", c.answeredBy.String()}}
 	for _, line := range s.Summary {
 		fields = append(fields, [2]string{line.Name, line.Text})

@@ -96,10 +96,15 @@ const showState = ({skipped, more, seq}, paused) => [
     badge('live', 'accent'),
 ];
 
-const nothing = ({unseen}) => unseen ?
-  empty('Listening', 'No recent message matches. ',
-    h('a', {href: link('/search', {filter: filtersOf()})}, 'Search the older ones'), '.') :
-  filtersOf() === '**' ?
-  empty('Listening', 'Messages appear here as they arrive. Publish one, or run ',
-    h('code', 'cantus replay'), ' for a recorded stream.') :
-  empty('Listening', 'No message matches yet. A subtree ends with /**, as in shop/**.');
+function nothing({unseen}) {
+  const filter = filtersOf(), listening = (...words) => empty('Listening', ...words);
+  if (unseen) {
+    return listening('No recent message matches. ',
+      h('a', {href: link('/search', {filter})}, 'Search the older ones'), '.');
+  }
+  if (filter === '**') {
+    return listening('Messages appear here as they arrive. Publish one, or run ',
+      h('code', 'cantus replay'), ' for a recorded stream.');
+  }
+  return listening('No message matches yet. A subtree ends with /**, as in shop/**.');
+}
